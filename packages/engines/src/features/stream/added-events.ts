@@ -1,6 +1,7 @@
 /**
- * Counts the events that a stream has gained. A producer cannot: its transaction may roll back, an id may be in use,
- * and SQL can append too. So a record has the last position that has been counted. Whoever advances it counts the rest.
+ * Counts the events that have been added to a stream, for its statistics. Producers cannot count them, because a
+ * transaction may roll back, a repeated id adds nothing, and SQL functions append too. So a shared record stores the
+ * last position that has been counted. The process that advances this record counts the events in between.
  */
 import type { Instant } from '@quorate/patterns/base';
 import type { RecordStore } from '../../ports/record-store.ts';
@@ -12,8 +13,10 @@ import { positionBefore } from './storage/search.ts';
 const recordsOf = <Tx>({ context }: Log<Tx>): RecordStore => withTimeouts(context.env, context.backend.records);
 
 /**
- * @param activeAt When this process began to work on the stream. A stream's history starts a minute before the
- * earliest such time.
+ * Returns the number of events that no process has counted yet, and records them as counted.
+ *
+ * @param activeAt When this process began to work on the stream. If nothing has been counted yet, counting starts with
+ * the events of the minute before that.
  */
 export async function countAdded<Tx>(log: Log<Tx>, activeAt: Instant): Promise<number> {
   const [records, key] = [recordsOf(log), countedKeyOf(log.name)];
@@ -22,7 +25,7 @@ export async function countAdded<Tx>(log: Log<Tx>, activeAt: Instant): Promise<n
   const { head, nowMs } = snapshot.state;
   let counted = decode<Counted>(record)?.position;
   if (head === (counted ?? 0)) return 0;
-  // A failover can take a stream back.
+  // The counted position can be beyond the head if a failover has lost the latest events.
   if (counted === undefined || counted > head) {
     const activeMs = nowMs - Math.ceil(log.context.env.clock.monotonic() - activeAt);
     counted = await positionBefore(log, snapshot, activeMs - MINUTE_MS);
@@ -31,7 +34,7 @@ export async function countAdded<Tx>(log: Log<Tx>, activeAt: Instant): Promise<n
   return stored ? head - counted : 0;
 }
 
-/** Call this when a stream has been deleted, because its positions start again. */
+/** Deletes the record of the counted position. Call it after deleting a stream, whose positions then restart at 1. */
 export async function forgetAdded<Tx>(log: Log<Tx>): Promise<void> {
   const [records, key] = [recordsOf(log), countedKeyOf(log.name)];
   const record = await records.get(key);

@@ -33,17 +33,20 @@ export interface StreamEvent<E = unknown> extends Omit<StreamEntry<E>, 'whenUsed
   /** An id that is unique within the stream, and the same in every delivery. */
   readonly id: string;
   /**
-   * Set if the application has chosen `id`, which another stream or a later event may then have too. Pass
-   * `uniqueId ?? id` to other services as an idempotency key.
+   * A random id, which is set only if the application has chosen `id`. A chosen id can occur again in another stream or
+   * a later event, so pass `uniqueId ?? id` to other services as an idempotency key.
    */
   readonly uniqueId?: string;
-  /** Counts the events of the whole stream, from 1 and without gaps. */
+  /** The event's number in the whole stream, from 1 and without gaps. */
   readonly position: number;
   /** The partition of its key, from 0. */
   readonly partition: number;
-  /** In a versioned stream, it counts the events of its key from 1. In any other, it is 0. */
+  /** In a versioned stream, the event's number among the events of its key, from 1. In other streams, 0. */
   readonly version: number;
-  /** When it was appended. It never decreases along the stream, so a late commit has the time of its predecessor. */
+  /**
+   * When the event was appended. Times never decrease along the stream, so an event that commits late gets the time of
+   * the event before it.
+   */
   readonly time: Date;
   /** Only in a stream of dead letters: the event's position in the original stream, and why it failed there. */
   readonly failure?: { readonly position: number; readonly error: string; readonly errorDetails: ErrorDetails };
@@ -75,7 +78,10 @@ export interface StreamBatch<Tx = never, Own extends Tx = Tx> {
    * the partition waits. PostgreSQL ends the transaction after `ttlMs`. On MySQL and SQLite, end the process.
    */
   transaction<T>(work: (tx: Own) => T | Promise<T>): Promise<T>;
-  /** The same for a transaction that you have begun, such as an ORM's. Call it last, and roll back if it rejects. */
+  /**
+   * Moves the group past this batch in a transaction that you have begun, such as an ORM's. Call it just before the
+   * commit, and roll back if it rejects.
+   */
   complete(tx: Tx): Promise<void>;
 }
 
@@ -102,7 +108,10 @@ const ID = /^[!-~]{1,128}$/;
 const FAILURE_FIELDS = ['error', 'errorDetails'];
 const NO_HEADERS: Headers = {};
 
-/** Returns up to 65,536 ids that count from one random number, which costs much less than drawing each. */
+/**
+ * Returns a generator of up to 65,536 distinct ids. It counts up from one random id, which is much cheaper than drawing
+ * a random id for each event.
+ */
 function idsOf(env: EngineEnv): () => string {
   let first: string | undefined;
   let count = 0;
@@ -123,7 +132,11 @@ export const eventSubject =
   ({ id }: RequestedEvent): string =>
     `event ${id} of stream ${stream} was appended`;
 
-/** @param defaults The options of the call. */
+/**
+ * Validates the entries of an `append()`, and converts them to the stored form.
+ *
+ * @param defaults The options of the call. Its `whenUsed` applies to entries without their own.
+ */
 export function newEvents(
   { env, values, hooks }: Pick<Context<unknown>, 'env' | 'values' | 'hooks'>,
   stream: string,
@@ -200,8 +213,9 @@ export function deadLetterOf(
 }
 
 /**
- * Events are copies of this object. If the objects of a plain literal happen to survive one garbage collection, as a
- * batch can, V8 allocates all later ones in the old generation. They would keep their bodies until a full collection.
+ * The template that `eventOf` copies instead of using an object literal. If the objects of a literal survive one
+ * garbage collection, as a batch of events can, V8 allocates all later ones in the old generation. Those events would
+ * then keep their bodies in memory until a full collection.
  */
 const BLANK_EVENT = { id: '', key: '', body: null, position: 0, partition: 0, version: 0, time: null };
 
@@ -219,11 +233,14 @@ export function eventOf(values: Values, stored: StoredStreamEvent, body: unknown
   return (context ?? trace) === undefined ? event : Object.defineProperty(event, CALLER, { value: { context, trace } });
 }
 
-/** An event for tools. A body that cannot be decoded is an `EncodedValue`. */
+/** Converts a stored event for display in tools. A body that cannot be decoded becomes an `EncodedValue`. */
 export const inspectedEvent = (values: Values, stored: StoredStreamEvent): StreamEvent =>
   eventOf(values, stored, values.inspect(stored.body));
 
-/** Only a reader that uses this event's body fails, and it can continue with the next event. */
+/**
+ * Returns an event whose `body` throws `error` when it is read. The iteration itself does not fail, so the reader can
+ * continue with the next event.
+ */
 export function undecodableEvent(values: Values, stored: StoredStreamEvent, error: unknown): StreamEvent {
   const get = (): never => {
     throw error;

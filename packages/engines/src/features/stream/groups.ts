@@ -45,8 +45,8 @@ async function newGroup<Tx>(log: Log<Tx>, snapshot: Snapshot, name: string, from
 }
 
 /**
- * Joins for a trigger or for event waits. It takes over a group without an owner, so that a trigger can replace a
- * consumer and continue at its position.
+ * Joins the group of a trigger or of `wf.waitFor()`, and records its workflow or queue as the owner. An existing group
+ * without an owner is taken over, so that a trigger can replace a consumer and continue at its position.
  */
 async function joinAsOwner<Tx>(log: Log<Tx>, name: string, { owner, from, declaredAt }: OwnedStart): Promise<Group> {
   const ageMs = Math.floor(log.context.env.clock.monotonic() - declaredAt);
@@ -72,8 +72,9 @@ async function joinAsOwner<Tx>(log: Log<Tx>, name: string, { owner, from, declar
 }
 
 /**
- * Creates a group again that a failover has lost. The offsets before its start may have been lost too, and reused for
- * new events. So it starts no later than the time at which it first started.
+ * Creates a group again after a failover has lost it. The failover may also have lost events before the group's
+ * original start, and new events may have reused their offsets. To include those, the group starts no later than the
+ * first event that was appended since `sinceMs`.
  */
 export function rejoin<Tx>(log: Log<Tx>, lost: Group): Promise<Group> {
   return create(log, lost.name, async (snapshot) => {
@@ -111,8 +112,8 @@ export async function seek<Tx>(log: Log<Tx>, name: string, to: StreamStart): Pro
     const { isPaused, owner } = former ?? {};
     return withGroup(log, snapshot, { ...group, id: former && idOf(former), isPaused, owner });
   });
-  // A batch's transaction checks only its cursor. Rewriting the cursors therefore fences the batches from before the
-  // seek.
+  // The seek has changed only the header, which a batch's transaction does not check. Rewriting the cursors changes
+  // their versions, so that batches from before the seek cannot commit.
   await changeCursors(log, name, (cursor, snapshot) => {
     const stored = snapshot.record<Cursor>(cursor.set, cursor.slot).value;
     return stored?.epoch === cursor.value.epoch ? undefined : cursor.value;
@@ -161,8 +162,8 @@ export async function skip<Tx>(log: Log<Tx>, name: string, options: StreamBlockO
       ? withGroup(log, snapshot, { ...group, skipped: snapshot.state.head })
       : undefined;
   });
-  // A consumer that retries also writes the cursor, so the change may be repeated. Each event gets only one dead
-  // letter.
+  // The callback below runs again if a retrying consumer writes the cursor concurrently. This set keeps it from
+  // dead-lettering an event twice.
   const lettered = new Set<number>();
   return changeCursors(log, name, async (cursor, snapshot) => {
     const { slot: partition, value } = cursor;
@@ -174,13 +175,17 @@ export async function skip<Tx>(log: Log<Tx>, name: string, options: StreamBlockO
       await deadLetter(log, name, event, unpackFailure(log.context.values, value.error!));
       lettered.add(event.position);
     }
-    // As after a seek, the next event waits for an attempt that is in flight, which can no longer commit.
+    // An attempt at the skipped event may be in flight. It can no longer commit, but its claim is kept, so that the
+    // next event is not handled before that attempt has ended.
     const claim = value.claim && { renewedAs: cursor.version, ...value.claim };
     return { ...movedTo(value, value.offset + 1), claim };
   });
 }
 
-/** Returns a test of whether a cursor is the one that the caller has seen blocked. */
+/**
+ * Returns a predicate that selects the cursors to which `redrive()` or `skip()` applies: the cursor of `partition`, or
+ * the cursor whose next event is at `position`. Without these options, it selects all.
+ */
 async function chooser<Tx>(
   log: Log<Tx>,
   { partition, position }: StreamBlockOptions,
@@ -190,7 +195,8 @@ async function chooser<Tx>(
     const { slot, value } = cursor;
     if ((partition ?? slot) !== slot) return false;
     if (position === undefined) return true;
-    // If retention has deleted a partition's next event, its status reports the offset in place of a position.
+    // Retention has deleted the partition's next event, so its position is unknown. The partition's status then reports
+    // its offset as its position, so the caller's `position` is really the next offset.
     if (snapshot.isBehind(cursor)) return partition !== undefined && position === value.offset + 1;
     return event?.partition === slot && event.offset === value.offset + 1;
   };
@@ -239,7 +245,7 @@ function withGroup<Tx>(log: Log<Tx>, { header, exists }: Snapshot, group: Group)
   return { ...header.value, groups: [...others, group] };
 }
 
-/** Returns a group that starts at `to`, and the position before that. */
+/** Builds a group that starts at `to`. Also returns the position after which it starts. */
 async function placed<Tx>(
   log: Log<Tx>,
   snapshot: Snapshot,
@@ -248,7 +254,8 @@ async function placed<Tx>(
 ): Promise<{ group: Group; position: number }> {
   const { env } = log.context;
   const position = await positionOf(log, snapshot, to);
-  // The caller's clock decides what is in the future. If the store's is behind it, `new Date()` must not skip events.
+  // The caller's clock decides whether `to` is in the future. If the store's clock decided and were behind, a seek to
+  // `new Date()` would skip the next events.
   const notBeforeMs = typeof to === 'object' && to.getTime() > Math.ceil(env.clock.wall()) ? to.getTime() : undefined;
   const start = await offsetsAt(log, snapshot, position);
   return { group: { name, epoch: randomId(env), start, sinceMs: snapshot.state.nowMs, notBeforeMs }, position };
@@ -269,7 +276,7 @@ function withCurrentKey(values: Values, event: StoredStreamEvent): StoredStreamE
   try {
     return { ...event, body: values.reseal(event.body) };
   } catch {
-    // The codec may be the reason for the dead letter.
+    // Keep the body as it is. A failing codec may be the very reason why the event is dead-lettered.
     return event;
   }
 }

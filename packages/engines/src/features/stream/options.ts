@@ -30,11 +30,12 @@ export interface StreamOptions<In = unknown, E = In> {
   readonly partitions?: number | undefined;
   /**
    * Events that every group has passed are deleted after this many milliseconds. At least a minute, or `Infinity`. The
-   * value is stored with the stream. Default: the stream's, or `Infinity` for a new one.
+   * value is stored with the stream. Default: the stream's stored value, or `Infinity` for a new stream.
    *
-   * Every process that appends to or consumes any stream trims all of them in the background. It can take an hour to
-   * learn of a stream that another process has left. On a single PostgreSQL or MySQL connection, it trims unused
-   * streams only after its own appends and batches. An expired stream keeps its name and position until `delete()`.
+   * Every process that appends to or consumes any stream deletes the expired events of all streams in the background.
+   * It can take an hour to learn of a stream that only another process has used. A process with a single PostgreSQL or
+   * MySQL connection does this only after its own appends and batches. A stream whose events have all expired keeps its
+   * name and position until `delete()`.
    */
   readonly keepMs?: number | undefined;
   /** A hard limit: older events are deleted even if a group has not read them. Stored like `keepMs`. Default none. */
@@ -55,10 +56,11 @@ export interface StreamAppendOptions<Tx = never> extends WhenUsedOptions {
   /** An open transaction of the application. The events are appended only if it commits. */
   readonly tx?: Tx | undefined;
   /**
-   * In a versioned stream: the version of the key's last event, or 0 if it has none. With any other, the call is
-   * refused with the reason `version-conflict`. All events must have the same key.
+   * In a versioned stream: the version of the key's last event, or 0 if it has none. If the key has another version,
+   * the call is refused with the reason `version-conflict`. All events must have the same key.
    *
-   * After a conflict, `tx` stays usable. Above `read committed`, PostgreSQL can abort it, so roll back and retry.
+   * After a conflict, `tx` stays usable. At isolation levels above `read committed`, PostgreSQL can abort `tx` instead,
+   * so roll back and retry.
    */
   readonly expectedVersion?: number | undefined;
 }
@@ -70,7 +72,7 @@ export interface StreamReadOptions {
    * given the position to another event. Default: the earliest event that is kept.
    */
   readonly after?: number | { readonly position: number; readonly id: string } | undefined;
-  /** Reads only the events of this key, in a time that depends on their number. */
+  /** Reads only the events of this key. It uses an index, so the events of other keys do not slow it down. */
   readonly key?: string;
   /** Waits for new events instead of ending. It survives outages. Default false. */
   readonly follow?: boolean | undefined;
@@ -78,7 +80,7 @@ export interface StreamReadOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Options of {@link Stream.redrive} and {@link Stream.skip}. Without them, these apply to all blocked partitions. */
+/** Options of {@link Stream.redrive} and {@link Stream.skip}. By default, both apply to all blocked partitions. */
 export interface StreamBlockOptions {
   /** Applies only to this partition. */
   readonly partition?: number;
@@ -92,12 +94,12 @@ export type StreamStart = 'earliest' | 'latest' | number | Date;
 /** Options of {@link Stream.consume} and {@link Stream.consumeBatches}. */
 export interface StreamConsumeOptions extends StopOptions {
   /**
-   * Where the group starts if it does not exist yet. It is refused like that of `seek()` if retention has deleted events
-   * from there on. Default: the first event that is left.
+   * Where the group starts if it does not exist yet. As with `seek()`, a start is refused if retention has deleted
+   * events from there on. Default: the first event that is left.
    *
-   * A consumer that was refused handles nothing, and is listed as a problem. With `latest`, the group starts when its
-   * consumer first reaches the backend. This instance's appends wait for that, unless they are in a transaction. To
-   * include everything that is appended meanwhile, pass `new Date()`.
+   * A consumer whose start was refused handles nothing, and is listed as a problem. With `latest`, the group starts
+   * when its consumer first reaches the backend. This instance's appends wait until then, unless they are in a
+   * transaction. To include all events that are appended meanwhile, pass `new Date()`.
    */
   readonly from?: StreamStart | undefined;
   /** How many partitions this consumer handles at once. Default 10, or 1 for `consumeBatches()`. */
@@ -139,17 +141,23 @@ export interface StreamGroupOwner {
   readonly role: 'trigger' | 'waits';
 }
 
-/** The start of a group that has an owner. */
+/** The starting point of a group that belongs to a trigger or to `wf.waitFor()`. */
 export interface OwnedStart {
   readonly owner: StreamGroupOwner;
-  /** Without it, the stream must have had no events at `declaredAt`, a time on the monotonic clock. */
+  /**
+   * Where a new group starts. If undefined, the group is refused if the stream already had events at `declaredAt`, a
+   * time on the monotonic clock.
+   */
   readonly from: StreamStart | undefined;
   readonly declaredAt: number;
 }
 
 export const PARTITIONS_DEFAULT = 16;
 export const PARTITIONS_MAX = 256;
-/** A repeated `append` is recognised by its first event, which must outlive the retries. */
+/**
+ * The shortest retention. The store recognises a retried append by its first event, so that event must be kept for as
+ * long as the append can be retried.
+ */
 const KEEP_MIN_MS = 60_000;
 
 export type StreamSettings = StreamOptions & { readonly timeoutMs: number };
@@ -201,9 +209,12 @@ export function checkBlockOptions(options: StreamBlockOptions): StreamBlockOptio
 export interface ConsumeSettings {
   /** Whether the handler gets several events at once. */
   readonly isBatched: boolean;
-  /** Whether the handler is Quorate's own, and needs only the keys of the events. */
+  /** Whether the handler is Quorate's own, for `wf.waitFor()`. It needs only keys, so bodies are not decoded. */
   readonly isInternal: boolean;
-  /** Whether the option `around` wraps the handler. A trigger applies it to its own function instead. */
+  /**
+   * Whether the coordinator's option `around` wraps the handler. False for Quorate's own handlers: a trigger wraps the
+   * application's function instead.
+   */
   readonly isWrapped: boolean;
   readonly from: StreamStart | OwnedStart | undefined;
   readonly concurrentMax: number;
@@ -215,7 +226,7 @@ export interface ConsumeSettings {
   readonly runMaxMs: number;
   readonly ttlMs: number;
   readonly pollMs: number;
-  /** Whether the consumer may look less often than `pollMs`. */
+  /** Whether an idle consumer may poll less often than `pollMs`. True unless the application has set `pollMs`. */
   readonly backsOff: boolean;
 }
 
@@ -257,7 +268,10 @@ export function checkStart(what: string, start: StreamStart): StreamStart {
   throw invalid(`${what} must be 'earliest', 'latest', a position from 1 or a Date, not ${shown(start)}`);
 }
 
-/** Half the length of other names, because the stream of a group's dead letters is named after both. */
+/**
+ * Checks the name of a stream or group. The limit is about half that of other names, because the name of a group's
+ * dead-letter stream contains both.
+ */
 export function checkShortName(name: string, what: string): string {
   if (checkName(name, what) !== '' && new TextEncoder().encode(name).length <= 240) return name;
   throw invalid(`${what} must have from 1 to 240 bytes, not ${shown(name)}`);

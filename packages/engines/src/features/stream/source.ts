@@ -8,7 +8,10 @@ import type { Log } from './storage/log.ts';
 export interface OwnedConsumer {
   readonly group: string;
   readonly owner: StreamGroupOwner;
-  /** The values that tell a repeated declaration of this consumer from a conflicting one. See `Declaration`. */
+  /**
+   * Values that are compared if the group is consumed twice in this process. Equal values mean a harmless repeat, and
+   * different ones a conflict. See `Declaration`.
+   */
   readonly identity: readonly unknown[];
   readonly options: StreamConsumeOptions;
   readonly handle: StreamBatchHandler<unknown, unknown>;

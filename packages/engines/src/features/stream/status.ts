@@ -25,13 +25,13 @@ export interface StreamProgress {
   readonly position: number;
   /** The number of events that it has not handled. */
   readonly lag: number;
-  /** The age of the oldest of these in milliseconds, or 0. */
+  /** The age of the oldest unhandled event in milliseconds, or 0 if there is none. */
   readonly lagMs: number;
   /** The message of the last error. It stays after a successful retry. */
   readonly error: string | undefined;
-  /** When that was. */
+  /** When the last error occurred. */
   readonly errorAt: Date | undefined;
-  /** Its class, stack and cause, until the event has been handled or skipped. */
+  /** The last error's class, stack and cause. They are kept until the event has been handled or skipped. */
   readonly errorDetails: ErrorDetails | undefined;
 }
 
@@ -101,7 +101,7 @@ export async function listStreams<Tx>(
   return statuses.filter((status) => status !== undefined);
 }
 
-/** Like `statusOf` for each name. */
+/** Returns the status of each named stream, or undefined if it does not exist. The streams share their requests. */
 export async function statusesOf<Tx>(
   context: Context<Tx>,
   names: readonly string[],
@@ -212,7 +212,7 @@ function partitionStatus<Tx>(
   return {
     partition,
     state: isBehind ? 'behind' : stateOf(value, nowMs),
-    // The position of a deleted event is unknown, but it is not less than its offset.
+    // If the next event was deleted, its position is unknown. The offset is used instead, as a lower bound.
     position: lag === 0 ? head : next === undefined || isBehind ? value.offset : next.position - 1,
     lag,
     lagMs: Math.max(0, nowMs - (next?.timeMs ?? nowMs)),

@@ -75,7 +75,9 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
   readonly #handle: Handle<Tx>;
   readonly #schema: QueueSchema | undefined;
   readonly #meter: Meter | undefined;
-  /** Calls validate in turn, so that an asynchronous schema does not change their order. */
+  /**
+   * The latest validation. Each `append()` validates after the previous one, so an async schema cannot reorder them.
+   */
   #validation: Promise<unknown> = Promise.resolve();
 
   /** @internal */
@@ -86,7 +88,7 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
   ): Stream<E, Tx, Tx, In> {
     const settings = streamSettings(options);
     context.backend.declareUse?.('work');
-    // The stream of a group's dead letters has two names in its own.
+    // A dead-letter stream is named `<stream>/dead/<group>`, so the length of each part is checked separately.
     for (const part of typeof name === 'string' ? name.split(/\/dead\/(.+)/s, 2) : [name]) checkShortName(part, 'name');
     return new Stream(context.state(Handles<Tx>).of(name, settings), settings.schema);
   }
@@ -158,14 +160,17 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
     return tx === undefined ? this.#handle.appender.append(call) : this.#writeWithin(call, tx);
   }
 
-  /** A call in a transaction waits for no other request, which might need the transaction's connection. */
+  /**
+   * Appends in the application's transaction. It bypasses the `Appender`, because waiting for another request could
+   * deadlock if that request needs the transaction's connection.
+   */
   async #writeWithin(call: Call, tx: Tx): Promise<void> {
     const { log, upkeep } = this.#handle;
     if (log.store.swapWithin === undefined) throw noTransactions(this.#context);
     const append = appendOf(log, randomId(this.#context.env), false, call);
     const refusal = await log.store.append(this.name, append, tx);
     if (refusal !== undefined) return this.#writeWithin(afterRefusal(log, call, refusal), tx);
-    // On a single connection, the maintenance would become part of the application's transaction.
+    // Skip the upkeep if `tx` is the backend's only connection, where it would join the application's transaction.
     if (tx !== this.#context.backend.transactions?.client) upkeep.afterAppendWithin();
   }
 
@@ -254,7 +259,8 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
       },
       () => outsideAll(() => new Consumer({ ...config, asyncContext: new OwnContext() })),
     );
-    // Otherwise an append that follows this call would usually be stored before the group, which would never get it.
+    // A group that starts at `latest` misses the events from before its creation. An append right after this call would
+    // usually be stored first, so appends wait until the consumer has tried to join.
     if (owned !== undefined || settings.from === 'latest') appender.waitFor(consumer.started);
     const task = { kind: 'consumer', name: this.name, part: group } as const;
     context.state(ProcessDirectory).addTask(consumer.stopping, () => ({ ...task, failure: consumer.refusal.failure }));
@@ -397,8 +403,8 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
   }
 
   /**
-   * Returns the dead letters of a group, as a stream named `<stream>/dead/<group>` that keeps them. Each has
-   * the `id`, `key` and unvalidated `body` of the original, and a `failure`.
+   * Returns the dead letters of a group, which are the stream `<stream>/dead/<group>`. They do not expire. Each has the
+   * `id`, `key` and unvalidated `body` of the original event, and a `failure`.
    */
   deadLetters(group: string): Stream<In, Tx, Own> {
     const handles = this.#context.state(Handles<Tx>);

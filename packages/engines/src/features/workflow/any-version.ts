@@ -1,4 +1,4 @@
-/** Chooses the version of a run whose starter does not have the workflow's code. */
+/** Chooses the version of a run that was started by a process without the workflow's code. */
 import { reasonOf } from '@quorate/patterns/base';
 import type { QueueOutcome } from '../../ports/queue-store.ts';
 import { isCallbackFailure } from '../../runtime/errors/classify.ts';
@@ -29,7 +29,7 @@ export async function startAnyVersion(
   await store.starts.add([runJob(store.context, store.workflow, { id, version: ANY_VERSION, input }, options)]);
 }
 
-/** The version of this worker, unless another that is running has a newer one. Never rejects. */
+/** Returns this worker's version, or a higher one that only other running workers have. Never rejects. */
 export async function newestVersion({ context, name, version, functions }: Definition): Promise<number> {
   const running = await context.state(MissingVersions).versionsOf(name);
   return Math.max(version, ...running.filter((each) => !functions.has(each)));
@@ -41,8 +41,9 @@ export const newestCode = async (definition: Definition): Promise<RunCode> => ({
 });
 
 /**
- * Rewrites the payload as a start with the code would have stored it, and releases the run to its version. It also
- * drops what is left of a run that this one has replaced.
+ * Completes the start of a run that was added without the workflow's code, or that replaces a finished run. Returns a
+ * settlement that stores the payload with a version, limits and an encoded input, and releases the run to the workers
+ * with that version. The settlement also drops the records of a replaced run.
  */
 export async function completeStart(definition: Definition, { replacing, ...data }: RunData): Promise<QueueOutcome> {
   const { values, warnings } = definition.context;
@@ -52,7 +53,8 @@ export async function completeStart(definition: Definition, { replacing, ...data
     const run = { ...values.unpack(data, ['input'], 'inspect'), version, limits };
     const text = checkSize('the input', JSON.stringify(values.pack(run, ['input'])), VALUE_MAX_BYTES);
     const { journal = 0, inbox = 0 } = data.restart ?? {};
-    // The store cannot tell the totals of the earlier run from those of this one, so both start from 0.
+    // The job's signal counters include the signals of the replaced run, and their share is unknown. Subtracting a very
+    // large number resets the counters to 0.
     const dropped = replacing === undefined ? 0 : TOTAL_MAX;
     const signals = { count: dropped, sizeBytes: dropped };
     const restart = { data: text, journalFrom: Math.max(0, journal - 1), inboxFrom: inbox, signals };

@@ -21,7 +21,7 @@ export class WorkflowClient<I = unknown, R = unknown, Tx = never, S = WorkflowSi
   /** @internal */
   constructor(context: Context<unknown>, name: string, options: WorkflowClientOptions, schemas?: WorkflowSchemas) {
     super(context, name, options.timeoutMs, schemas && checkSchemas(schemas));
-    // Only a worker calls the function, and a client starts no worker, so an empty function will do.
+    // This `Workflow` is used only to start runs. No worker ever calls its function, so an empty one will do.
     this.#declared = new Workflow(context, name, async () => {}, { ...options, schema: schemas?.schema });
   }
 

@@ -1,4 +1,7 @@
-/** Makes a run exist whose `quorate_start_run()` has committed, without waiting for a worker. */
+/**
+ * Creates the runs that were started from SQL. `quorate_start_run()` only adds a request to the workflow's signal
+ * queue, which a worker handles later. These functions handle a committed request immediately when its run is needed.
+ */
 import { IntakeAheadError } from '../../ports/queue-intake.ts';
 import type { NewQueueJob, StoredQueueJob } from '../../ports/queue-store.ts';
 import { UNFINISHED } from '../queue/keyed-jobs.ts';
@@ -9,10 +12,13 @@ import type { Start } from './storage/run-starts.ts';
 import type { RunStore } from './storage/run-store.ts';
 import type { RelayedStart } from './storage/signal-relay.ts';
 
-/** The most signal-queue jobs to look at. Only signals to a run that does not exist can be ahead of its start. */
+/**
+ * How many of a run's jobs in the signal queue are searched for a start request. Few are enough, because only signals
+ * that were sent before the run existed can be ahead of it.
+ */
 const REQUESTS_MAX = 16;
 
-/** Reads the job of a run. It looks for a start from SQL only if there is none. */
+/** Reads the job of a run. If there is none but SQL has committed a start request, it creates the run first. */
 export async function committedRun(
   store: RunStore,
   jobId: string,
@@ -29,19 +35,19 @@ export async function committedRun(
     try {
       if (schema !== undefined) await validated(schema, input, 'the input');
     } catch {
-      // This job is skipped, and a worker makes a dead letter of it.
+      // The input is invalid, so skip this request. A worker will dead-letter it.
       continue;
     }
     await startAnyVersion(store, request.id!, input, { [REQUESTED_AT]: job!.addedAtMs });
-    // Otherwise the job of the signal queue would start the run again after the run has been deleted.
+    // Cancel the request. If it stayed queued, it could start the run again after the run has been deleted.
     await store.call(() => port.cancel(signalQueue.name, [id]));
     break;
   }
-  // The run is read again in any case, because a worker may also just have started it.
+  // Read the run again even if no request was found, because a worker may have handled one meanwhile.
   return store.job(jobId);
 }
 
-/** Starts a run, unless it exists or a start from SQL has committed. */
+/** Adds a run unless it exists. If SQL has committed a start request for the same id, that request wins. */
 export function startBehindSql(store: RunStore, job: NewQueueJob, tx: unknown, schema?: QueueSchema): Promise<Start[]> {
   const behind = store.port.hasIntake && { behind: { queue: store.signalQueue.name, key: job.id } };
   return store.starts.add([{ ...job, ...behind }], tx).catch(async (error: unknown) => {

@@ -1,4 +1,4 @@
-/** What the worker of a workflow serves beside its runs. */
+/** The companion queues that a workflow's worker also serves: the timers of deadlines and of schedules. */
 
 import type { OnBehalf } from '../../runtime/handlers/caller.ts';
 import type { Reading } from '../../runtime/values/values.ts';
@@ -23,7 +23,7 @@ export const scheduleTargetOf = (store: RunStore, start: StartRun, reading: Read
   subject: `workflow ${store.workflow}`,
   unfinished: ['waiting', 'delayed', 'running', 'dead'],
   failureOf: (job) => summaryOf(store.context.values, store.workflow, job).error,
-  // An earlier attempt may have started this time, before the schedule's input was changed.
+  // An earlier attempt may have started this run with an older input of the schedule, so ignore a mismatch.
   start: (id, input, options) => start(id, store.context.values[reading](input), { ...options, whenUsed: 'ignore' }),
 });
 

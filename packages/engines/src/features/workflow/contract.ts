@@ -5,23 +5,23 @@ import type { StoredValue } from '../../runtime/values/stored.ts';
 import { checkSchema, type QueueSchema } from '../queue-jobs/schema.ts';
 import type { OUTPUT, WorkflowRequestSchemas, WorkflowRequests, WorkflowSignals } from './schemas.ts';
 
-/** Leaves room for the prefix of its queue. */
+/** The longest name of a workflow. It leaves room for the prefixes in the names of the workflow's queues. */
 const NAME_MAX_LENGTH = 100;
 
 /** Options of {@link defineWorkflow}. Each schema is a Standard Schema, such as one of Zod, Valibot or ArkType. */
 export interface WorkflowSchemas {
-  /** For the input. `start()` rejects what it does not accept, and the function gets its output. */
+  /** The schema of the input. `start()` rejects an invalid input, and the function gets the schema's output. */
   readonly schema?: QueueSchema | undefined;
-  /** For what the function returns. A run with another result is stuck. */
+  /** The schema of the function's result. A run whose result does not match becomes stuck. */
   readonly result?: QueueSchema | undefined;
-  /** For each signal, by name. Names that are neither here nor in `requests` are then refused. */
+  /** A schema for each signal, by name. If set, names that are neither here nor in `requests` are refused. */
   readonly signals?: WorkflowSignals | undefined;
   /**
-   * For the value and the reply of each request, by name. A name in `signals` also works as a request, but its reply is
-   * not checked.
+   * The schemas of each request's value and reply, by name. A name in `signals` can also be used for a request, but
+   * then the reply is not checked.
    */
   readonly requests?: WorkflowRequests | undefined;
-  /** For the values that steps pass to `emit()`. A step that emits another value fails, and is not retried. */
+  /** The schema of the values that steps pass to `emit()`. An invalid value fails the step without a retry. */
   readonly output?: QueueSchema | undefined;
 }
 
@@ -46,7 +46,7 @@ export interface WorkflowContract<In = unknown, R = unknown, S = WorkflowSignals
 /** A contract of any workflow. */
 export type AnyWorkflowContract = WorkflowContract<unknown, unknown, unknown>;
 
-/** The type that a contract declares, or `Otherwise` if it has no such schema. */
+/** The type of one `Part` of a contract, or `Otherwise` if the contract has no schema for that part. */
 export type WorkflowTypeOf<
   C extends AnyWorkflowContract,
   Part extends keyof C['~types'],
@@ -55,14 +55,14 @@ export type WorkflowTypeOf<
 
 type None = Record<never, never>;
 
-/** Without `signals` and `requests`, every name is accepted. */
+/** Builds the type parameter `S` of a workflow. Without `signals` and `requests`, every name is accepted. */
 type MessagesOf<Signals, Requests, Output> = ([keyof Signals | keyof Requests] extends [never]
   ? WorkflowSignals
   : Signals & Requests) &
   ([Output] extends [undefined] ? unknown : { readonly [OUTPUT]: Output });
 
 const SCHEMAS: Names<WorkflowSchemas> = { schema: true, result: true, signals: true, requests: true, output: true };
-/** It is registered, so that a contract also works with another copy of the package. */
+/** Marks an object as a contract. With `Symbol.for`, another copy of this package recognises the mark too. */
 const IS_CONTRACT = Symbol.for('quorate.workflow-contract');
 
 /**
@@ -109,7 +109,7 @@ export function checkWorkflowName(name: string): string {
 export interface CheckedSchemas {
   readonly schema: QueueSchema | undefined;
   readonly result: QueueSchema | undefined;
-  /** For the values of signals and of requests. */
+  /** The schemas of the values of both signals and requests, by name. Undefined if any name is allowed. */
   readonly signals: ReadonlyMap<string, QueueSchema> | undefined;
   readonly replies: ReadonlyMap<string, QueueSchema>;
   readonly output: QueueSchema | undefined;

@@ -1,6 +1,6 @@
 /**
- * Enforces the deadline of a run that waits for its key. No worker can claim such a run, so it has a timer: a delayed
- * job in a queue of its own. A timer whose run has begun ends without effect.
+ * Enforces the deadline of a run that is queued behind other runs with its key. No worker can claim that run, so a
+ * timer cancels it. The timer is a delayed job in a separate queue. It does nothing if the run has begun by then.
  */
 import { reasonOf } from '@quorate/patterns/base';
 import type { QueueOutcome } from '../../ports/queue-store.ts';
@@ -16,7 +16,7 @@ const RETRY_MS = 1000;
 const DONE: QueueOutcome = { kind: 'complete', result: undefined };
 
 export function deadlineCompanion(store: RunStore): Companion {
-  // The health monitor reports outages.
+  // A failure is retried without a warning, because the health monitor reports outages.
   const retry = (error: unknown): QueueOutcome => ({
     kind: 'retry',
     error: store.context.values.encodeText(reasonOf(error)),
@@ -33,13 +33,13 @@ export function deadlineCompanion(store: RunStore): Companion {
 async function expire(store: RunStore, held: HeldJob): Promise<QueueOutcome> {
   const { jobId, atMs }: Timer = JSON.parse(held.job.data);
   const job = await store.job(jobId);
-  // A timer is written before its run, so a very short deadline can come first.
+  // The timer is added before its run, so with a very short deadline the run may not exist yet. Wait for it.
   if (job === undefined)
     return store.context.serverClock.now() < atMs + store.timeoutMs ? { kind: 'release', delayMs: RETRY_MS } : DONE;
   const { id, deadline } = JSON.parse(job.data) as RunData;
   if (job.startedAtMs !== undefined || deadline === undefined || deadline.atMs > atMs) return DONE;
   const error = deadlineError(store.workflow, id, deadline.ms);
-  // An earlier attempt may have cancelled the run without telling its parent.
+  // An earlier attempt of this timer may have cancelled the run, and failed before notifying the run's parent.
   await store.cancel(jobId, { ...cancelMessage(store.workflow, id, deadline.atMs), error }, held.job.attempt > 1);
   return DONE;
 }

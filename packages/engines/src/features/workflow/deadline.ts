@@ -1,11 +1,14 @@
-/** The `deadlineMs` of a run. Its worker enforces it, as a cancellation at that time. See also deadline-timers.ts. */
+/**
+ * The option `deadlineMs` of a run. The run's worker cancels the run at the deadline. A run that no worker can claim is
+ * handled in deadline-timers.ts.
+ */
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { checkAbove, clampDuration } from '../../runtime/validation/arguments.ts';
 import { dueOf } from '../queue-jobs/new-jobs.ts';
 import type { WorkflowStartOptions } from './options.ts';
 import { abortError, type RunData } from './storage/format.ts';
 
-/** The time counts from when the run is due. */
+/** Computes a run's deadline. `deadlineMs` counts from when the run is due, after any `delayMs` or `runAt`. */
 export function deadlineOf(
   nowMs: number,
   options: Pick<WorkflowStartOptions, 'deadlineMs' | 'delayMs' | 'runAt'>,

@@ -1,15 +1,15 @@
-/** Explains why a run stays queued: workers claim only the versions that they have. */
+/** Explains why a run stays queued if no running worker has its version of the workflow. */
 import type { Context } from '../../runtime/context.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { listWorkers, type QueueWorkerInfo } from '../queue/worker-directory.ts';
 import type { WorkflowRunSummary } from './run-info.ts';
 import { queueOf } from './storage/format.ts';
 
-/** A worker is listed a second after its start, so nothing is said about a younger run. */
+/** A run younger than this gets no explanation, because a new worker takes a second to appear in the list. */
 const AGE_MIN_MS = 2000;
 /** Listing the workers takes a request for each process, so callers that poll share one list for this long. */
 const REUSE_MS = 1000;
-/** The same for `versionsOf`. It is longer, because every worker may ask all the time. */
+/** Like `REUSE_MS`, for `versionsOf`. It is longer, because every worker may call that method constantly. */
 const VERSIONS_REUSE_MS = 5000;
 
 export class MissingVersions {
@@ -42,7 +42,7 @@ export class MissingVersions {
     return workers.flatMap(({ queue, versions = [] }) => (queue === queueOf(workflow) ? versions : []));
   }
 
-  /** Resolves with undefined if they cannot be listed. */
+  /** Returns the running workers, from a list up to `reuseMs` old. Resolves with undefined if the listing fails. */
   #workers(reuseMs: number = REUSE_MS): Promise<readonly QueueWorkerInfo[] | undefined> {
     const now = this.#context.env.clock.monotonic();
     if (this.#listed === undefined || now - this.#listed.at >= reuseMs)

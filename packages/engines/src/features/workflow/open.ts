@@ -11,7 +11,7 @@ import { WORKFLOW, WORKFLOW_CLIENT } from './signatures.ts';
 import { Workflow } from './workflow.ts';
 
 /**
- * The `wf` of a contract's function.
+ * The type of the argument `wf` of a workflow function that implements a contract.
  *
  * @example
  * async function pay(wf: WorkflowScopeOf<typeof orders>) { return wf.receive('payment'); }
@@ -22,7 +22,7 @@ export type WorkflowScopeOf<C extends AnyWorkflowContract, Tx = unknown> = Workf
   C['~types']['passed']
 >;
 
-/** The function of a contract. `I` and `R` apply where the contract has no schema. */
+/** The type of a function that implements a contract. `I` and `R` are its input and result if they have no schema. */
 export type WorkflowFunctionOf<C extends AnyWorkflowContract, Tx = never, I = unknown, R = unknown> = WorkflowFunction<
   WorkflowTypeOf<C, 'input', I>,
   WorkflowTypeOf<C, 'returned', R>,
@@ -39,7 +39,7 @@ export type WorkflowClientOf<C extends AnyWorkflowContract, Tx = never> = Workfl
   C['~types']['messages']
 >;
 
-/** What `shared.workflow(contract, run)` returns. `I` and `R` apply where the contract has no schema. */
+/** What `shared.workflow(contract, run)` returns. `I` and `R` are the input and result if they have no schema. */
 export type WorkflowOf<C extends AnyWorkflowContract, Tx = never, I = unknown, R = unknown> = Workflow<
   WorkflowTypeOf<C, 'passed', I>,
   WorkflowTypeOf<C, 'result', StoredValue<R>>,

@@ -1,6 +1,7 @@
 /**
- * Signals from an operator, who lacks the workflow's schemas and acts on what a page has shown. Such a signal may name
- * the only wait that can take it, and its worker reports if the schema rejects it.
+ * Sends signals for an operator, such as a user of the dashboard. The sending process lacks the workflow's schemas, so
+ * the run's worker validates the signal and reports a rejection. The operator's view may be outdated, so a signal can
+ * be addressed to the one `receive` call that was displayed.
  */
 import { workflowCallKey } from '@quorate/patterns/workflow';
 import { sleep } from '../../runtime/async/time.ts';
@@ -21,16 +22,18 @@ export interface OperatorSignal {
   readonly run: string;
   readonly name: string;
   readonly value: unknown;
-  /** The `receive` that was shown. Without it, any `receive` with the name can take the signal. */
+  /** The `receive` call that the operator was shown. If undefined, any `receive` with the name can take the signal. */
   readonly wait: Pick<WorkflowStepInfo, 'occurrence' | 'startedAt'> | undefined;
-  /** How long to wait for a worker to read it. */
+  /** How long to wait for a worker to read the signal. */
   readonly waitMaxMs: number;
 }
 
 /**
+ * What has become of an operator's signal.
+ *
  * - `received`: the run has taken it.
  * - `kept`: a worker has accepted it, and no `receive` has taken it yet.
- * - `pending`: it is stored, and what becomes of it is not known yet.
+ * - `pending`: it is stored, and its outcome is not known yet.
  * - `late`: the wait or the run has ended without it, or another operator's signal is ahead of it.
  * - `rejected`: its schema has rejected it.
  */
@@ -60,7 +63,7 @@ const isOpen = ({ steps }: Inspected, { name, wait }: OperatorSignal): boolean =
       Number(step.startedAt) === Number(wait.startedAt),
   );
 
-/** Whether the signal of another operator is ahead for the same wait. */
+/** Whether another operator's signal for the same `receive` call is ahead of this one in the inbox. */
 function isOvertaken({ unread, rejections }: Inspected, { id, wait }: Pick<Signal, 'id' | 'wait'>): boolean {
   const first = unread.find((other) => other.wait === wait && !rejections.has(other.id));
   return wait !== undefined && first !== undefined && first.id !== id;
@@ -78,7 +81,7 @@ function outcomeOf(run: Inspected, signal: OperatorSignal, sent: Signal): Operat
   return { kind: job.state === 'delayed' && job.startedAtMs !== undefined ? 'kept' : 'pending' };
 }
 
-/** Sends the signal with `runs.signal()`, unless its wait has ended, and finds out what becomes of it. */
+/** Sends the signal, unless its `receive` call has ended. Then polls the run for up to `waitMaxMs` for the outcome. */
 export async function signalAsOperator(
   context: Context<unknown>,
   runs: WorkflowRuns,

@@ -17,8 +17,9 @@ import { DEFAULT_LIMITS } from './storage/format.ts';
 /** Options of `shared.workflow()`. */
 export interface WorkflowOptions<Tx = never, S = WorkflowSignals, In = unknown, I = In> extends WorkflowAttemptOptions {
   /**
-   * A Standard Schema for the input. `start()` rejects what it does not accept, and the function gets its output. It
-   * belongs to the current `version`: a run of an earlier one that has not begun gets its input as it was passed.
+   * A Standard Schema for the input. `start()` rejects an invalid input, and the function gets the schema's output. The
+   * schema applies only to the current `version`. A run of an earlier version that has not begun gets its input as it
+   * was passed.
    */
   readonly schema?: QueueSchema<In, I> | undefined;
   /** A Standard Schema for each signal and request, by name. Other names are then refused, and do not compile. */
@@ -35,16 +36,16 @@ export interface WorkflowOptions<Tx = never, S = WorkflowSignals, In = unknown, 
     | NoInfer<Readonly<Record<number, WorkflowFunction<I, unknown, Tx, S, In> | CallableFunction>>>
     | undefined;
   /**
-   * Lets runs of earlier releases continue although their calls or signals may now come in another order. Set it only
-   * when the error of a stuck run suggests it. Default false.
+   * Lets runs that began under an earlier release of Quorate continue, although their calls or signals may now come in
+   * another order. Set it only when the error of a stuck run suggests it. Default false.
    */
   readonly acceptsNewOrder?: boolean | undefined;
   /**
-   * A run with more journal entries than this is stuck. A warning comes at half. A run can be sent half as many
-   * signals. Default 25,000.
+   * A run with more journal entries than this becomes stuck. A warning is emitted at half of the limit. A run can be
+   * sent half as many signals as this. Default 25,000.
    */
   readonly entriesMax?: number | undefined;
-  /** The same limits for their total size as JSON. Default 32 MiB. */
+  /** Like `entriesMax`, but limits the total size of the entries and signals as JSON. Default 32 MiB. */
   readonly sizeMaxBytes?: number | undefined;
   /** Spreads the runs over the nodes of a Redis Cluster, like the option of a queue. */
   readonly shards?: number | undefined;
@@ -78,8 +79,9 @@ export interface WorkflowSignalOptions<Tx = never, IfRunning extends boolean = b
    */
   readonly ifRunning?: IfRunning | undefined;
   /**
-   * If no unfinished run has the id, starts one with this input, which replaces a finished one. Pass null for a workflow
-   * without input. If a run completes before it has received all such signals, a next run gets them.
+   * The input with which to start a run if no unfinished run has the id. The new run replaces a finished one. Pass null
+   * for a workflow without input. If a run completes before it has received all signals that were sent with this
+   * option, a new run is started for them.
    */
   readonly startWith?: (unknown extends I ? I : undefined extends I ? Exclude<I, void> | null : I) | undefined;
   /** An open transaction of the application. A worker delivers the signal after it has committed. */
@@ -88,17 +90,25 @@ export interface WorkflowSignalOptions<Tx = never, IfRunning extends boolean = b
 
 /** Options of {@link WorkflowRuns.request}. */
 export interface WorkflowRequestOptions extends QueueResultOptions, WhenUsedOptions {
-  /** A run receives only the first request of a name with this key. Its repeats get its reply, for seven days. */
+  /**
+   * A run receives only the first request of a name with this key. For seven days, repeats get the first one's reply.
+   */
   readonly dedupeKey?: string | undefined;
 }
 
 /** Options of {@link WorkflowRuns.redrive}. */
 export interface WorkflowRedriveOptions {
-  /** Repeats this call and all later ones, with new keys. For a name that is used several times, pass `name#2`. */
+  /**
+   * The name of a call to repeat, together with all later calls. They get new idempotency keys. For a name that is used
+   * several times, add the occurrence, as in `name#2`.
+   */
   readonly fromStep?: string | undefined;
   /** Does nothing unless the run is in this state. */
   readonly state?: WorkflowRunState | undefined;
-  /** Whether to keep or to repeat the calls that may no longer hold. Without it, such a redrive is refused. */
+  /**
+   * Whether to keep or repeat the calls whose effects may have been undone, for example by a compensation. If the run
+   * has any and this option is not set, the redrive is refused.
+   */
   readonly afterUndone?: 'keep' | 'repeat' | undefined;
   /** With `failed`, every failed call runs again, even if the function has handled its failure. */
   readonly calls?: 'failed' | undefined;
@@ -109,9 +119,9 @@ export interface WorkflowWorkOptions extends Pick<QueueWorkOptions, 'ttlMs' | 'p
   /** How many runs this worker executes at once, up to 10,000. Runs that wait do not count. Default 10. */
   readonly concurrentMax?: number | undefined;
   /**
-   * How long finished runs are kept, in milliseconds. Their ids then count as new. At least a minute. Default 30 days.
-   * The workflow remembers a longer period, and the workers that do not set this option follow it. A child also stays
-   * as long as its parent, unless both have completed. A stuck run is kept indefinitely.
+   * How long finished runs are kept, in milliseconds. After that, their ids can be used again. At least a minute.
+   * Default 30 days. A longer period is stored with the workflow, and then also applies to workers that do not set this
+   * option. A child is kept as long as its parent, unless both have completed. A stuck run is kept indefinitely.
    */
   readonly keepMs?: number | undefined;
 }

@@ -1,4 +1,7 @@
-/** The plan of a redrive as the application sees it: with keys, with the calls of children, and with any refusal. */
+/**
+ * Builds the plan of a redrive for the application. To the kernel's plan, it adds the step keys, the calls of child
+ * runs, and the reason for any refusal.
+ */
 import {
   continuedJournal,
   describeWorkflowCall,
@@ -23,9 +26,9 @@ import { type RunStore, RunStores } from './storage/run-store.ts';
 export interface WorkflowPlannedCall
   extends Pick<WorkflowStepInfo, 'type' | 'name' | 'occurrence'>,
     Pick<PlannedCall, 'action' | 'reason' | 'isUndecided'> {
-  /** The key that a step or a transaction has after the redrive, or the id of a child. */
+  /** The idempotency key of a step or transaction after the redrive, or the id of a child's run. */
   readonly key: string | undefined;
-  /** The run that has made it, if that is a descendant which the redrive continues. */
+  /** Set if the call belongs to a descendant that the redrive continues: that descendant's run. */
   readonly run: { readonly workflow: string; readonly id: string } | undefined;
 }
 
@@ -33,7 +36,7 @@ export interface WorkflowPlannedCall
 export interface WorkflowRedrivePlan {
   /** The calls of the run and of the children that continue. Empty if a stuck run only resumes where it stopped. */
   readonly calls: readonly WorkflowPlannedCall[];
-  /** Says what runs again, for people. */
+  /** A human-readable description of what runs again. */
   readonly summary: string;
   /** Set if `redrive()` would reject, with this message. */
   readonly refusal: string | undefined;
@@ -41,7 +44,9 @@ export interface WorkflowRedrivePlan {
 
 export interface Proposal {
   readonly job: StoredQueueJob;
-  /** Undefined if the journal stays as it is. */
+  /**
+   * The choices to store in the run's payload. Undefined if a stuck run only resumes, without a change to its journal.
+   */
   readonly choices: RedriveChoices | undefined;
   readonly plan: WorkflowRedrivePlan;
   readonly error: EngineError | undefined;
@@ -67,7 +72,10 @@ export async function outlineOf(store: RunStore, job: StoredQueueJob): Promise<E
   return entries;
 }
 
-/** Returns the entry for the run's latest redrive and the calls that it plans, unless the journal has it already. */
+/**
+ * Returns the `redriven` entry for the redrive in the run's payload, and its planned calls. Returns undefined if there
+ * is no redrive, or the journal has that entry already.
+ */
 export function pendingRedrive(
   data: Pick<RunData, 'redrive' | 'restart'>,
   entries: readonly Entry[],
@@ -79,7 +87,7 @@ export function pendingRedrive(
   return { entry: { kind: 'redriven', atMs, epoch: redrive.epoch, plan: stored }, calls };
 }
 
-/** A planned call, with the epoch that it has had so far. */
+/** A planned call, with the epoch that it had before this redrive. */
 export type CallWithEpoch = PlannedCall & { readonly epoch: number };
 
 function planOf({ restart }: Pick<RunData, 'restart'>, entries: readonly Entry[], choices: RedriveChoices) {
@@ -121,10 +129,13 @@ export async function proposeRedrive(
   return { job, choices, plan: { calls, summary, refusal: error?.message }, error, isIdle: !hasWork };
 }
 
-/** What has been found in a run and in the descendants that its redrive continues. */
+/** The combined plan of a run and of the descendants that its redrive continues. */
 interface Family {
   readonly calls: WorkflowPlannedCall[];
-  /** The children that would continue but no longer exist, and those that would be replaced while they are running. */
+  /**
+   * The calls of children that the redrive would continue, but that no longer exist. `running` has the calls of
+   * children that it would replace while they are still running.
+   */
   readonly deleted: WorkflowPlannedCall[];
   readonly running: WorkflowPlannedCall[];
   hasWork: boolean;
@@ -228,14 +239,18 @@ function whyNotKept(calls: readonly WorkflowPlannedCall[]): string | undefined {
   const shifting = calls.filter(({ isUndecided }) => isUndecided);
   if (shifting.length > 0)
     return `${listOf(shifting)} cannot be kept, because calls share a name and a result could go to another call. ${advice}`;
-  // A decision to keep earlier work must not also keep the calls of a `catch` block.
+  // `afterUndone: 'keep'` applies to all doubtful calls. If some came before the failure and others after it, the
+  // caller probably means the former, and the latter may be those of a `catch` block. So refuse.
   const late = calls.filter(({ reason }) => reason === 'after-failure');
   const hasEarlier = calls.some(({ reason }) => reason === 'after-compensated' || reason === 'before-cleanup');
   if (late.length === 0 || !hasEarlier) return undefined;
   return `${listOf(late)} came after the failure, and cannot be kept together with calls that may have been undone. ${advice}`;
 }
 
-/** A name that several calls have needs a number, because rewinding too far would repeat work. */
+/**
+ * Returns the call that `fromStep` names. If several calls have that name, the caller must add the occurrence, because
+ * a wrong guess would repeat work.
+ */
 function rewoundCall(run: string, stored: readonly Entry[], fromStep: string): WorkflowCallId {
   const { entries, kept } = continuedJournal(stored);
   const made = [...entries, ...kept.values()].flatMap((entry) => ('call' in entry ? entry.call : []));

@@ -1,6 +1,6 @@
 /**
- * Lets a stuck or finished run continue. Only its payload changes here. Its next worker computes the same plan from the
- * choices in the payload, and stores it in the journal.
+ * Lets a stuck or finished run continue. This file only stores the caller's choices in the run's payload. The run's
+ * next worker computes the plan from them again, and stores it in the journal.
  */
 import type { RedriveChoices } from '@quorate/patterns/workflow';
 import type { StoredQueueJob } from '../../ports/queue-store.ts';
@@ -23,7 +23,7 @@ export function checkRedrive({ fromStep, state, afterUndone, calls }: WorkflowRe
   if (calls !== undefined && calls !== 'failed') throw invalid(`calls must be "failed", not ${shown(calls)}`);
 }
 
-/** Returns undefined if the run cannot be continued in its state. */
+/** Plans a redrive without changing anything. Returns undefined if the run's state does not allow this redrive. */
 export async function proposalFor(
   store: RunStore,
   jobId: string,
@@ -53,10 +53,11 @@ export async function applyProposal(store: RunStore, { job, choices, plan, isIdl
 }
 
 /**
- * Continues a child that has ended, for the redrive of its parent.
+ * Redrives a finished child as part of its parent's redrive.
  *
- * @param wanted The payload with which the parent would start it now. Its input may have changed.
- * @param epoch That of a redrive which the child has not recorded, and which this one replaces.
+ * @param wanted The payload with which the parent would start the child now. Its input may have changed.
+ * @param epoch Set if this redrive replaces one that the child's journal has not recorded: the epoch of that redrive,
+ * which is used again.
  */
 export function redriveChild(
   store: RunStore,
@@ -70,7 +71,7 @@ export function redriveChild(
   return reopen(store, job, { afterUndone, calls, epoch }, hasRestarted ? { parent } : { parent, input, $input });
 }
 
-/** Whether the inbox has a cancellation that is in force. */
+/** Whether the run's inbox has a cancellation or termination that came after its latest redrive. */
 export async function isCancelled(store: RunStore, job: Pick<StoredQueueJob, 'id' | 'data'>): Promise<boolean> {
   let obsolete = (JSON.parse(job.data) as RunData).redrive?.messages ?? 0;
   for await (const { kind } of store.items(job.id, 'inbox', listStartsOf(job).inbox))
@@ -91,7 +92,8 @@ async function reopen(
   await serverClock.refresh();
   const redrive: Redrive = { ...terms, epoch: terms.epoch ?? nextEpochOf(before), messages };
   const deadline = deadlineOf(serverClock.now(), { deadlineMs: before.deadline?.ms });
-  // The proof is dropped: unless the parent has asked for the redrive, that does not depend on the parent's journal.
+  // Drop the proof of the parent's journal record, because an operator's redrive does not depend on that record. If the
+  // parent redrives the child, `changes` has a new `parent`.
   const parent = before.parent && { ...before.parent, proof: undefined };
   const data = JSON.stringify({ ...before, parent, ...changes, deadline, redrive });
   return store.send(async (isRepeat) => {

@@ -21,7 +21,7 @@ export interface WorkflowHistory {
   readonly id: string;
   /** The version of the function that executed it. */
   readonly version: number;
-  /** The input of the run, if it is plain JSON. Otherwise it is stored in a field of its own. */
+  /** The input of the run, if it is plain JSON. Any other input is in the field `$input`. */
   readonly input?: unknown;
   /** Determines the results of `wf.random()`. */
   readonly seed?: string | undefined;
@@ -35,11 +35,11 @@ export interface WorkflowHistory {
 export interface WorkflowReplayReport {
   /** The number of runs that were replayed. */
   readonly checked: number;
-  /** The runs that this code could not continue, or would end in another way. */
+  /** The runs that this code could not continue, or for which it would produce a different outcome. */
   readonly mismatches: readonly { readonly id: string; readonly error: string }[];
 }
 
-/** @param entries The journal of the job. */
+/** Builds the history of a run. `stored` is the journal of its job. */
 export function historyOf(
   { context: { values }, name }: Definition,
   job: StoredQueueJob,
@@ -48,7 +48,7 @@ export function historyOf(
   const data = runDataOf(values, job, 'decode') as RunData;
   const { format, id, version, input } = data;
   const { entries } = continuedJournal(stored.concat(pendingRedrive(data, stored, 0)?.entry ?? []));
-  // A `running` entry only informs people.
+  // `running` entries are only for display, and do not affect a replay.
   const journal = entries.filter(({ kind }) => kind !== 'running').map((entry) => packItem(WITHOUT_CODEC, entry));
   const end = job.state === 'completed' && packItem(WITHOUT_CODEC, { kind: 'done', value: values.decode(job.result) });
   return WITHOUT_CODEC.pack({ format, id, version, input, seed: seedOf(name, data), journal, ...(end && { end }) }, [
@@ -68,14 +68,15 @@ export async function mismatchOf(definition: Definition, history: WorkflowHistor
     end,
   } = WITHOUT_CODEC.unpack(structuredClone(history), ['input']);
   if (format > FORMAT) return 'it was written by a newer release of Quorate';
-  // The run was started without the code, and has not begun.
+  // Version 0 means that the run was started without the code and has not begun, so there is nothing to check.
   if (version === 0) return undefined;
   const run = definition.functions.get(version);
   if (run === undefined) return `it has version ${version}, which is neither the current version nor in before`;
   const entries = journal.map((entry) => unpackItem(WITHOUT_CODEC, entry as Entry, 'decode'));
   const host = new FunctionHost(definition.context.env);
   const begun = entries[0]?.kind === 'begun' ? entries[0] : undefined;
-  // The schema has not been applied yet, and there is nothing to compare the code with.
+  // The journal is empty, so there is nothing to compare. The input may not have passed through the schema yet, so the
+  // function must not be called with it.
   if (entries.length === 0 && end === undefined && definition.schema !== undefined) return undefined;
   const { acceptsNewOrder } = definition;
   const opening = { format, acceptsNewOrder, hasCrashed: false, id, seed: () => seed };
@@ -97,7 +98,10 @@ function compareResults(recorded: Outcome, replayed: Outcome): string | undefine
   return isSame ? undefined : 'the run has completed, but the function returns another result';
 }
 
-/** Messages may be reworded, so only the names of the errors must agree. A cancelled function may end in any way. */
+/**
+ * Compares the error with which a run failed with the error from its replay. Only the names must agree, because
+ * messages may be reworded. A cancelled run is not compared, because its function may end in any way.
+ */
 function compareFailures(entries: readonly Entry[], replayed: Outcome | undefined): string | undefined {
   const turn = entries.find(({ kind }) => kind === 'cancelling' || kind === 'cancelled' || kind === 'aborted');
   if (turn?.kind !== 'aborted' || replayed?.kind !== 'failed' || replayed.error.name === turn.error.name)

@@ -16,10 +16,13 @@ import type { RunStore } from './storage/run-store.ts';
 
 const REQUEST = new Operation('workflow.request');
 
-/** An announcement must wake all callers together, so that they share their reads. */
+/**
+ * When the store announces a reply, a caller reads again at most this long after its previous read. The time is short,
+ * so that all waiting callers wake together and share their reads.
+ */
 const GAP_MAX_MS = 10;
 const SKIPPING_FRACTION = 0.01;
-/** Most replies come sooner, so their callers never read the run. */
+/** A caller starts to watch for the run's end only after this time. Most replies come sooner, which saves reads. */
 const WATCH_AFTER_MS = 50;
 
 /** What a request needs of its workflow. */
@@ -81,17 +84,21 @@ export class Request {
     return this.#wait(replyTo);
   }
 
-  /** Finds the outcome of the first request with this `dedupeKey`, if it has one. Rejects if its value was another. */
+  /**
+   * Looks up an earlier request with the same `dedupeKey`, and returns the reply address with any reply. Rejects if the
+   * earlier request had a different value.
+   */
   async #findEarlier(): Promise<Address> {
     const { store } = this.#target;
     const [{ replyTo, reply: found }, first] = await Promise.all([
       this.#readAddress(),
       store.send(() => store.firstSignals.find(this.#jobId, this.#signal)),
     ]);
-    // A run replies before it restarts, so only a read after the restart shows that there is no reply.
+    // If the run has restarted since it received the request, the reply may have been written after the read above.
+    // Replies precede the restart, so one more read is final.
     const reply = found ?? (first?.isBeforeRestart ? await store.send(() => this.#read(replyTo)) : undefined);
     if (comparesContent(this.#options)) {
-      // A run forgets its oldest keys, which their replies may outlive.
+      // Prefer the fingerprint in the reply, because a run forgets its oldest dedupe keys before their replies expire.
       const fingerprint = typeof reply?.fingerprint === 'string' ? reply.fingerprint : first?.fingerprint();
       checkRepeatedSignal(store.workflow, this.#id, this.#signal, fingerprint);
     }
@@ -120,7 +127,7 @@ export class Request {
     using _ = this.#replies.listen(this.#jobId, replyTo, () => pacer.wake());
     try {
       for (;;) {
-        // The run may reply and end during the read, so only a read that begins after its end is the last.
+        // The run may reply and end during a read. So give up only if a read that began after the end finds no reply.
         const endBefore = end;
         const reply = await this.#read(replyTo).catch((error: unknown) => {
           if (!isTransient(error) || endBefore !== undefined) throw error;
@@ -146,7 +153,10 @@ export class Request {
     }
   }
 
-  /** Resolves with the error for a request without a reply, when the run has ended or is stuck, or the time is up. */
+  /**
+   * Waits until the run has finished or is stuck, or the time is up. Resolves with the error to throw if there is no
+   * reply by then.
+   */
   async #end(waitMaxMs: number, signal: AbortSignal): Promise<unknown> {
     const isPatient = this.#isSkipping && this.#options.waitMaxMs === undefined;
     const cause: unknown = await this.#target.result(isPatient ? { signal } : { waitMaxMs, signal }).then(
@@ -167,7 +177,7 @@ export class Request {
   async #read(replyTo: string): Promise<Reply | undefined> {
     const { store } = this.#target;
     const found = await store.request(() => this.#replies.get(this.#jobId, replyTo, this.#target.reading));
-    // Nobody can ask for it again. If this fails, it expires.
+    // Without a `dedupeKey`, the reply is never read again, so delete it. If the deletion fails, the reply expires.
     if (found !== undefined && this.#options.dedupeKey === undefined) store.call(found.remove).catch(() => {});
     return found?.reply;
   }

@@ -68,13 +68,13 @@ export interface WorkflowRunSummary<I = unknown, R = unknown> {
   readonly tags: readonly string[];
   /** The run that started it as a child. */
   readonly parent: { readonly workflow: string; readonly id: string } | undefined;
-  /** The event that has started it, if a trigger has. */
+  /** The event that started the run, if a trigger started it. */
   readonly trigger?: { readonly stream: string; readonly position: number };
   /** When `start()` was called. */
   readonly startedAt: Date;
   /** When its `deadlineMs` ends. */
   readonly deadlineAt: Date | undefined;
-  /** How often it has called `wf.restart()`. The input and the timeline are those since the last time. */
+  /** How often the run has called `wf.restart()`. The input and the timeline are those since the last restart. */
   readonly restarts: number;
   /** When it finished or became stuck. */
   readonly finishedAt: Date | undefined;
@@ -82,9 +82,9 @@ export interface WorkflowRunSummary<I = unknown, R = unknown> {
   readonly progress: unknown;
   /** What the function returned. */
   readonly result: R | undefined;
-  /** Why it has not completed, if it has finished or is stuck, or if no worker has its version. */
+  /** Why the run has failed, was stopped or is stuck. For a queued run, set if no worker has its version. */
   readonly error: string | undefined;
-  /** The class name, stack and causes of the error behind that, if there is one. */
+  /** The class name, stack and causes of the error that `error` describes, if one was thrown. */
   readonly errorDetails: ErrorDetails | undefined;
   /** The last error of a step that is being retried. */
   readonly retrying?: ErrorDetails;
@@ -96,9 +96,9 @@ export interface WorkflowRunSummary<I = unknown, R = unknown> {
 export interface WorkflowStepInfo {
   /** Which method of `wf` was called, or `compensation`. */
   readonly type: WorkflowCallType;
-  /** The name of the call. A compensation has that of the call which it undoes. */
+  /** The name of the call. A compensation has the name of the call that it undoes. */
   readonly name: string;
-  /** Counts the calls with this name, from 1. For `fromStep`, join both with `#`. */
+  /** The number of this call among those with its name, from 1. For `fromStep`, write `name#occurrence`. */
   readonly occurrence: number;
   /** Set if a redrive has replaced it with a later call in the timeline. */
   readonly isSuperseded?: true;
@@ -116,7 +116,7 @@ export interface WorkflowStepInfo {
   readonly failures: readonly { readonly at: Date; readonly error: ErrorDetails }[];
   /** The run of a child. */
   readonly child: { readonly workflow: string; readonly id: string } | undefined;
-  /** What a `waitFor` waits for, and the position of the event that it has got. */
+  /** For a `waitFor`: the stream and key that it waits for, and the position of the event that it has received. */
   readonly event?: { readonly stream: string; readonly key: string; readonly position?: number };
 }
 
@@ -134,7 +134,7 @@ export interface WorkflowRunInfo<I = unknown, R = unknown> extends WorkflowRunSu
     /** Why the run will not receive it. Known only for a signal from the dashboard. */
     readonly error?: string;
   }[];
-  /** When it was continued after it had failed or finished. */
+  /** The times at which the run was redriven after it had failed or finished. */
   readonly redrivenAt: readonly Date[];
   /** When `cancel()` was called. */
   readonly cancelledAt: Date | undefined;
@@ -159,7 +159,7 @@ export function summaryOf<I, R>(values: Values, workflow: string, job: StoredQue
     tags,
     parent: parent && { workflow: parent.workflow, id: parent.id },
     ...(origin?.event && { trigger: origin.event }),
-    // A run that has replaced another has the same job.
+    // A run that `startWith` began in place of a finished one reuses that run's job. Its origin is then its start.
     startedAt: new Date(Math.max(job.addedAtMs, origin?.atMs ?? 0)),
     deadlineAt: deadline && new Date(deadline.atMs),
     restarts: restart?.count ?? 0,
@@ -178,7 +178,7 @@ export function abridged<I, R>(
   valueMaxBytes: number,
 ): WorkflowRunSummary<I, R> {
   const exceeds = (text: string = ''): boolean => byteLength(text) > valueMaxBytes;
-  // The payload also has the id and the parent, so it is only an upper bound for the input.
+  // The payload contains more than the input. If it exceeds the limit, the input itself must be measured.
   const inputText = (): string | undefined => {
     const { input, $input } = JSON.parse(job.data) ?? {};
     return JSON.stringify($input ?? input);
@@ -207,11 +207,15 @@ export function unreadOf({ job, journal, inbox }: Lists): Signal[] {
   for (const entry of continuedJournal(journal).entries) unread.addEntry(entry);
   for (const [position, message] of inbox.entries()) unread.addMessage(message, isObsolete(data, message, position));
   const signals = Array.from(unread.positions, (position) => inbox[position] as Signal);
-  // A restart may have copied older signals behind a new one.
+  // A restart posts unreceived signals again, so a copy can be behind a newer signal. Sort them by send time.
   return data.restart === undefined ? signals : signals.sort((a, b) => a.atMs - b.atMs);
 }
 
-/** @param rejections From `rejectionsOf`. */
+/**
+ * Builds a run's timeline from its journal and inbox.
+ *
+ * @param rejections Why the schema has rejected an operator's signal, by signal id. From `rejectionsOf`.
+ */
 export function timelineOf(
   workflow: string,
   { id, state }: WorkflowRunSummary,
@@ -232,7 +236,7 @@ export function timelineOf(
       supersede(steps, journal.slice(0, index + 1));
     }
     if (!('call' in entry)) {
-      // In the first format, a call that was given up has no entry for that.
+      // Format 1 has no `abandoned` entries, so open calls count as abandoned when the run is cancelled or fails.
       if (entry.kind === 'cancelled' || entry.kind === 'aborted') abandonOpen();
       continue;
     }
@@ -240,7 +244,7 @@ export function timelineOf(
     const step = steps.get(workflowCallKey(call)) ?? begun(call, atMs - (entry.tookMs ?? 0));
     if (!steps.has(workflowCallKey(call))) timeline.push(step);
     steps.set(workflowCallKey(call), step);
-    // A transaction's `running` entry can follow its outcome.
+    // Ignore entries after the outcome. A transaction's `running` entry can be stored after its outcome.
     if (step.finishedAt !== undefined) continue;
     step.dueAt = 'untilMs' in entry && entry.untilMs !== undefined ? new Date(entry.untilMs) : undefined;
     if ('error' in entry && entry.error !== undefined)
@@ -268,7 +272,10 @@ export function timelineOf(
   return { steps: timeline, signals, redrivenAt, cancelledAt: cancel && new Date(cancel.atMs) };
 }
 
-/** Removes the calls that will be made again after the redrive with which `journal` ends. */
+/**
+ * Marks as superseded, and removes from `steps`, the calls that a redrive makes again. `journal` ends with that
+ * redrive's entry.
+ */
 function supersede(steps: Map<string, Step>, journal: readonly Entry[]): void {
   const { entries, kept } = continuedJournal(journal);
   const remaining = new Set(entries.flatMap((entry) => ('call' in entry ? workflowCallKey(entry.call) : [])));

@@ -61,9 +61,9 @@ import { RunStore, RunStores } from './storage/run-store.ts';
 import { READ_MAX_LENGTH, snapshotOf } from './storage/snapshot.ts';
 import { terminate } from './terminate.ts';
 
-/** How long `result()` looks for the reason after its wait has timed out. */
+/** After `result()` has timed out, it spends up to this long finding out why, for its error message. */
 const EXPLAIN_MAX_MS = 250;
-/** The ids of children contain that of their parent, so they may be longer than those that `start()` accepts. */
+/** The longest id of a run. It exceeds the limit of `start()`, because a child's id contains its parent's id. */
 const ID_MAX_LENGTH = 65_536;
 
 const pageLimitsOf = ({ limit = 100, valueMaxBytes }: QueueListOptions): { limit: number; valueMaxBytes: number } => ({
@@ -81,7 +81,7 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
   /** @internal */
   protected readonly store: RunStore;
   readonly #context: Context<unknown>;
-  /** A tool that has neither the code nor the contract may also lack the codec. */
+  /** How stored values are read. A tool without the code or contract may lack the codec, so it only inspects them. */
   readonly #reading: Reading;
   readonly #signals: Definition['signals'];
   readonly #schema: Definition['schema'];
@@ -165,7 +165,7 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
     name: Name,
     ...rest: WorkflowSignalArguments<WorkflowSignalInput<S, Name>, WorkflowRequestOptions>
   ): Promise<WorkflowReplyValue<S, Name, Reply>>;
-  /** The same call with the type of its reply, which must not contradict the schema of the request. */
+  /** Like the overload above, but with an explicit reply type, which must not contradict the request's schema. */
   request<Reply>(id: string, ...rest: WorkflowRequestArguments<S, Reply, WorkflowRequestOptions>): Promise<Reply>;
   async request(id: string, ...rest: readonly unknown[]): Promise<unknown> {
     const [name, value = true, options = {}] = rest as [string, unknown?, WorkflowRequestOptions?];
@@ -194,8 +194,8 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
   }
 
   /**
-   * Waits for a run to complete, and returns its result. Rejects with `refused` and the reason `run-failed`,
-   * `run-cancelled`, `run-stuck` or `not-found` if there is none. The `cause` is the error that the function threw.
+   * Waits for a run to complete, and returns its result. If the run has no result, it rejects with `refused` and the
+   * reason `run-failed`, `run-cancelled`, `run-stuck` or `not-found`. The `cause` is the error that the function threw.
    */
   async result(id: string, options: QueueResultOptions = {}): Promise<R> {
     const jobId = this.jobId(id);
@@ -212,7 +212,7 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
       const job = await this.#job(id);
       const { state, error, errorDetails } =
         job === undefined ? ({} as Partial<WorkflowRunSummary>) : summaryOf(this.#context.values, this.name, job);
-      // Otherwise it has been redriven or deleted meanwhile.
+      // Without an error, the run has been redriven or deleted since the wait ended, so wait again.
       if (error === undefined) continue;
       const reason = state === 'stuck' ? 'run-stuck' : state === 'failed' ? 'run-failed' : 'run-cancelled';
       const text = {
@@ -271,8 +271,9 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
   }
 
   /**
-   * Lists the runs in a state. Completed and stuck runs come latest end first, and unsuccessful ones as from `find()`.
-   * Pass `next` as the `cursor` of the following page. Large inputs and results make a page shorter.
+   * Lists the runs in a state. Completed and stuck runs are sorted by finish time, latest first. Failed, cancelled and
+   * terminated runs are sorted by start time, as by `find()`. Pass `next` as the `cursor` of the following page. Large
+   * inputs and results make a page shorter.
    */
   async list(
     state: WorkflowRunState,
@@ -285,7 +286,7 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
     const { limit, valueMaxBytes } = pageLimitsOf(options);
     const { port, queue } = this.store;
     const cursor = options.cursor === undefined ? undefined : checkName(options.cursor, 'cursor');
-    // The id of a run is in its job's payload, so the store must not leave that out.
+    // `valueMaxBytes` is not passed to the store, because it would leave out the payload, which has the run's id.
     const { jobs, next } = await this.store.call(() => port.list(queue, JOB_STATES[state], limit, cursor));
     return { runs: await this.#summariesOf(jobs, valueMaxBytes), next };
   }
@@ -367,10 +368,12 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
   }
 
   /**
-   * Lets a stuck run continue from where it stopped, and a failed run from its failed call or the first that was
-   * compensated. With `fromStep`, it rewinds any finished or stuck run. Returns false for a run in another state.
+   * Lets a stuck run continue from where it stopped. A failed run continues from its failed call, or from the first
+   * call that was compensated. With `fromStep`, it rewinds any finished or stuck run. Returns false for a run in
+   * another state.
    *
-   * Rejects with `refused` and the reason `redrive-undecided` if calls that it would keep may no longer hold.
+   * Rejects with `refused` and the reason `redrive-undecided` if it would keep calls whose effects may have been
+   * undone. Then pass `afterUndone` or `fromStep`.
    */
   async redrive(id: string, options: WorkflowRedriveOptions = {}): Promise<boolean> {
     const proposal = await proposalFor(this.store, this.jobId(id), options);
@@ -411,7 +414,10 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
     return new EngineError('refused', `${this.#describe(id)} does not exist`, { reason: 'not-found' });
   }
 
-  /** A run orders its events by their times, so they must not depend on the clock of a process that only sends. */
+  /**
+   * Returns the backend's time, for a message's timestamp. A run orders its messages and timeouts by time, so the
+   * sender's own clock must not be used.
+   */
   async #serverTime(): Promise<number> {
     await this.#context.serverClock.refresh();
     return Math.round(this.#context.serverClock.now());
@@ -421,7 +427,10 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
     return `run ${id} of workflow ${this.name}`;
   }
 
-  /** Whether a run that a call has not found may exist once `#job()` has been called. */
+  /**
+   * Whether runs can be started from SQL. A missing run may then be a committed request, which `#job()` turns into a
+   * run.
+   */
   get #mayBeFromSql(): boolean {
     return this.store.port.hasIntake === true;
   }

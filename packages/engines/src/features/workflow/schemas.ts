@@ -8,16 +8,19 @@ export type WorkflowSignals = Readonly<Record<string, QueueSchema>>;
 
 /** The Standard Schemas of one request. */
 export interface WorkflowRequestSchemas {
-  /** For what the caller sends. */
+  /** The schema of the value that the caller sends. */
   readonly value: QueueSchema;
-  /** For what the function passes to `reply()`. */
+  /** The schema of the value that the function passes to `reply()`. */
   readonly reply: QueueSchema;
 }
 
 /** The requests of a workflow, by name. */
 export type WorkflowRequests = Readonly<Record<string, WorkflowRequestSchemas>>;
 
-/** The type parameter `S` of a workflow has its signals and requests by name, and its output under this key. */
+/**
+ * A key for types only. A workflow's type parameter `S` maps the names of signals and requests to their schemas, and
+ * this key to the schema of the output.
+ */
 export declare const OUTPUT: unique symbol;
 
 type TypesOf<Schema> =
@@ -50,7 +53,7 @@ export type WorkflowChunkInput<S> = ChunkOf<S>['input'];
 /** What a reader of the output gets. */
 export type WorkflowChunkValue<S> = StoredValue<ChunkOf<S>['output']>;
 
-/** `Yes` if a type argument does not contradict the type that a schema declares. It may be wider or narrower. */
+/** `Yes` if the type argument `Named` is equal to, wider or narrower than the schema's type. Otherwise `never`. */
 type IfAgrees<Named, Declared, Yes> = unknown extends Declared
   ? Yes
   : [Named] extends [Declared]
@@ -65,8 +68,8 @@ export type WorkflowNameFor<S, T, Reply = unknown> = {
 }[keyof S & string];
 
 /**
- * The arguments of `request()` after the id. A type argument stops the inference of the name, so this is a union that
- * ties each name to its value.
+ * The arguments of `request()` after the id. With an explicit type argument, TypeScript no longer infers the name's
+ * type. So this is a union of argument lists, each of which ties one name to the type of its value.
  */
 export type WorkflowRequestArguments<S, Reply, Options> = {
   [Name in keyof S & string]: IfAgrees<
@@ -76,12 +79,14 @@ export type WorkflowRequestArguments<S, Reply, Options> = {
   >;
 }[keyof S & string];
 
-/** The arguments of a sender after the name. The value may be left out if its default, `true`, is valid. */
+/**
+ * The arguments of `signal()` and `request()` after the name. The value is optional if its default, `true`, is valid.
+ */
 export type WorkflowSignalArguments<Value, Options> = true extends Value
   ? [value?: Value, options?: Options]
   : [value: Value, options?: Options];
 
-/** Returns undefined if the workflow declares no signals, and throws if it declares only others. */
+/** Returns the schema of a signal, or undefined if the workflow declares no signals. Throws for an undeclared name. */
 export function schemaOf(signals: ReadonlyMap<string, QueueSchema> | undefined, name: string): QueueSchema | undefined {
   if (signals === undefined || signals.has(name)) return signals?.get(name);
   throw invalid(`the workflow has no signal ${shown(name)}: use one of ${[...signals.keys()].map(shown).join(', ')}`);

@@ -16,9 +16,12 @@ import type {
 
 /** One attempt of a step. */
 export interface WorkflowAttempt {
-  /** An idempotency key for other services, of 32 hexadecimal digits. Only the attempts of this step have it. */
+  /**
+   * An idempotency key for other services, of 32 hexadecimal digits. It is the same in all attempts of this step, and
+   * differs between steps.
+   */
   readonly key: string;
-  /** The number of this attempt, from 1. One that a crash, a shutdown or an outage has ended does not count. */
+  /** The number of this attempt, from 1. An attempt that a crash, a shutdown or an outage has ended does not count. */
   readonly attempt: number;
   /** Aborts when the step is cancelled, on shutdown, after `runMaxMs`, and when the worker has lost the run. */
   readonly signal: AbortSignal;
@@ -60,32 +63,37 @@ export interface WorkflowReference<I = unknown, R = unknown> {
   readonly name: string;
   /** The version that the child starts with. Without it, the child gets the newest. */
   readonly version?: number;
-  /** Determines the type of the input. */
+  /** Declared only so that TypeScript can infer the type of the input. */
   start(id: string, input: I): Promise<boolean>;
-  /** Determines the type of the result. */
+  /** Declared only so that TypeScript can infer the type of the result. */
   result(id: string): Promise<R>;
 }
 
 /** The options of every call. */
 export interface WorkflowCallOptions {
   /**
-   * Lets the call go ahead although the run was cancelled, its function has ended, or its part of a race has lost. Set
-   * it on the calls in `catch` and `finally` blocks. Default false.
+   * Lets the call run even if the run was cancelled, its function has ended, or its branch has lost a race. Set it on
+   * the calls in `catch` and `finally` blocks. Default false.
    */
   readonly cleanup?: boolean | undefined;
 }
 
 /**
- * Limits on the attempts of a step or a transaction, but not on its compensation. While it waits for them, it uses no
- * attempt and no worker. An attempt that exceeds `runMaxMs` loses its permit even if its callback is still running, so
- * stop when `signal` aborts.
+ * Rate and concurrency limits on the attempts of a step or transaction. They do not apply to its compensation. A step
+ * that waits for a limit uses no attempt and no worker. An attempt that exceeds `runMaxMs` loses its permit even if its
+ * callback is still running, so stop when `signal` aborts.
  */
 export interface WorkflowLimitOptions {
   /** A rate limiter from `shared.limit()`. Each attempt consumes 1. */
   readonly rateLimit?: RateLimiter | undefined;
-  /** The steps with this key share their `concurrentMax`, in all workflows. By default, those with this name do. */
+  /**
+   * Steps with the same key share one `concurrentMax`, across all workflows. By default, the steps with the same name
+   * in the same workflow share it.
+   */
   readonly concurrencyKey?: string | undefined;
-  /** How many of those steps may run at once across all workers, from 1 to 100. Default 1 if there is a key. */
+  /**
+   * How many steps that share the limit may run at once in all workers, from 1 to 100. Default 1 with `concurrencyKey`.
+   */
   readonly concurrentMax?: number | undefined;
 }
 
@@ -109,7 +117,7 @@ export interface WorkflowTransactionOptions<Tx = never, T = unknown>
 
 /** Options of {@link WorkflowScope.child}. */
 export interface WorkflowChildOptions<T = unknown> extends WorkflowCallOptions, JobOptionsFor<'child'> {
-  /** As for `start()`. A child does not inherit the tags of its parent. */
+  /** Tags for the child, as in `start()`. A child does not inherit the tags of its parent. */
   readonly tags?: readonly string[] | undefined;
   /** Cancels the child if it has not finished this many milliseconds after it was due. Unlimited by default. */
   readonly deadlineMs?: number | undefined;
@@ -133,7 +141,7 @@ export interface WorkflowWaitOptions<E = unknown> extends WorkflowCallOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-/** A request that a run has received. Only its first reply counts. A reply goes ahead after a cancellation too. */
+/** A request that a run has received. Only the first reply counts. A run can reply even after it was cancelled. */
 export interface WorkflowRequest<T = unknown, Reply = unknown> {
   /** What the caller has sent. */
   readonly value: T;
@@ -153,7 +161,7 @@ export interface WorkflowRequest<T = unknown, Reply = unknown> {
  * plain fields, but not its class.
  */
 export interface WorkflowScope<Tx = never, S = WorkflowSignals, In = unknown> {
-  /** Exists only for the compiler, which then lets a function that takes any `wf` accept a typed one. */
+  /** Exists only for the compiler. It lets you pass a `wf` with typed signals to a function that accepts any `wf`. */
   readonly '~names'?: { readonly [Name in keyof S]-?: unknown };
   /** The id of the run. */
   readonly id: string;
@@ -182,9 +190,9 @@ export interface WorkflowScope<Tx = never, S = WorkflowSignals, In = unknown> {
   /** Waits until a time, which is a `Date` or milliseconds since the Unix epoch. It may have passed. */
   sleepUntil(name: string, time: Date | number, options?: WorkflowCallOptions): Promise<void>;
   /**
-   * Returns the time in milliseconds since the Unix epoch, on the backend's clock. It is that of the last call that has
-   * ended, or else that at which the function began, so it is the same in every replay. Inside a step, it is the
-   * current time.
+   * Returns the time in milliseconds since the Unix epoch, on the backend's clock. It is the time at which the latest
+   * call ended, or before any call the time at which the function began. So it is the same in every replay. Inside a
+   * step, it is the current time.
    */
   now(): number;
   /**
@@ -198,17 +206,17 @@ export interface WorkflowScope<Tx = never, S = WorkflowSignals, In = unknown> {
   /** Like `Math.random()`, but the same in every replay. Inside a step, it is new in each attempt. Not for secrets. */
   random(): number;
   /**
-   * Returns true unless the run had got past this place before the code was changed. Put new or changed calls behind
-   * it, instead of raising `version`. A run gets the same result for a name every time.
+   * Guards new or changed calls, as an alternative to raising `version`. Returns false for a run that had passed this
+   * place before the code was changed, and true for all others. A run always gets the same result for a name.
    *
    * @example
    * if (wf.patched('check fraud')) await wf.step('check fraud', checkFraud);
    */
   patched(name: string): boolean;
   /**
-   * Return its result from the function, to run the newest version from the top with an empty journal. The run keeps
-   * its id and the signals that it has not received. The earlier calls can no longer be compensated. The
-   * signals are copied, so if hundreds may be waiting, handle several before each restart.
+   * Restarts the run from the top, with the newest version and an empty journal. The function must return the result of
+   * this call. The run keeps its id and the signals that it has not received. The earlier calls can no longer be
+   * compensated. The signals are copied, so if hundreds may be waiting, handle several before each restart.
    *
    * @example
    * return wf.restart({ month: month + 1 });
@@ -275,7 +283,7 @@ export interface WorkflowScope<Tx = never, S = WorkflowSignals, In = unknown> {
   ): Promise<ResultOf<Members[number]>>;
 }
 
-/** With `Promise<unknown>`, TypeScript would infer `unknown` for the result of a `then()`. */
+/** Matches any promise. With `Promise<unknown>` instead, TypeScript would infer `unknown` for a `then()` in a race. */
 type AnyPromise = Pick<Promise<unknown>, typeof Symbol.toStringTag>;
 
 type ResultOf<Member> = Member extends (wf: never) => infer Result ? Awaited<Result> : Awaited<Member>;

@@ -20,7 +20,7 @@ import type { RelayedSignal, RunStore } from './storage/run-store.ts';
 import { committedTwinsOf } from './storage/signal-relay.ts';
 import { signalOrStart } from './storage/start-with.ts';
 
-/** The key of an internal option: the id of a signal, and the only wait that may take it. */
+/** The key of an internal option for an operator's signal: its id, and the only `receive` call that may take it. */
 export const ADDRESS: unique symbol = Symbol('address');
 
 export interface Addressed {
@@ -42,7 +42,10 @@ export class SignalSender {
     this.#definition = known !== undefined && 'version' in known ? known : undefined;
   }
 
-  /** Returns whether the run has the signal. In a transaction that is not known yet. */
+  /**
+   * Sends a signal, and returns whether it was delivered. With `tx`, it returns undefined, because a worker delivers
+   * the signal after the commit.
+   */
   async signal(
     id: string,
     name: string,
@@ -93,13 +96,13 @@ export class SignalSender {
     });
   }
 
-  /** Applies the signal's schema to a copy of its value, which the schema may change. */
+  /** Validates the signal's value. The schema gets a copy, because it may modify its argument. */
   validate({ name, value }: Signal): Promise<unknown> {
     const what = `the signal ${shown(name)}`;
     return validated(schemaOf(this.#schemas?.signals, name)!, storable(what, value), what, 'workflow');
   }
 
-  /** Returns false if `ifRunning` is set, and the run does not exist or its function has ended. */
+  /** Delivers a signal. Returns false if `ifRunning` is set and the run does not exist or its function has ended. */
   send(id: string, signal: Signal, options: Options): Promise<boolean> {
     return this.#store.context.pendingCalls.run(heapSizeOf(signal.value), () => this.#deliver(id, signal, options));
   }
@@ -129,18 +132,22 @@ export class SignalSender {
     if (result !== 'ended' || signal.start === undefined) return result;
     const code = () => ({ version: limits?.version ?? ANY_VERSION, limits: limits && storedLimits(limits) });
     const job = () => committedRun(store, jobId, this.#schemas?.schema);
-    // `signalOrStart` makes several writes. One may have been applied before another has failed.
+    // `signalOrStart` makes several writes. An earlier one may have been applied, so the outcome of a failure is
+    // unknown.
     return signalOrStart(store, { id, signal, limits, code, job }).catch((error: unknown) => {
       throw error instanceof EngineError && isTransient(error) ? asUnknown(error) : error;
     });
   }
 
-  /** Returns whether the inbox has the signal, or one that it repeats. */
+  /**
+   * Writes the signal to the inbox. Returns true if it is stored or repeats a stored signal, and false if the run does
+   * not exist or its function has ended.
+   */
   async #post(id: string, signal: Signal, options: Options): Promise<boolean> {
     const store = this.#store;
     const { serverClock } = store.context;
     const jobId = jobIdOf(store.workflow, id);
-    // A run orders its events by their times, so they must not depend on the clock of a process that only sends.
+    // A run orders its messages and timeouts by time, so the signal gets the backend's time instead of the sender's.
     await serverClock.refresh();
     const message = { ...signal, atMs: Math.round(serverClock.now()) };
     const [sent, isRepeat] = await store.send(async (again) => [await this.#write(id, message), again] as const);

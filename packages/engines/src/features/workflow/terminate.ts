@@ -12,7 +12,7 @@ import { type RunStore, RunStores } from './storage/run-store.ts';
 import { UnreadSignals } from './storage/unread-signals.ts';
 
 const TERMINATIONS_AT_ONCE = 50;
-/** Keeps workers from claiming a placeholder before it is terminated. */
+/** The delay of the placeholder that `terminateChild` adds, so that no worker claims it before it is terminated. */
 const PLACEHOLDER_DELAY_MS = 365 * 86_400_000;
 
 const nowMs = ({ context }: RunStore): number => Math.round(context.serverClock.now());
@@ -26,14 +26,15 @@ export async function terminate(store: RunStore, id: string): Promise<boolean> {
   let job = await store.job(jobId);
   for (; job !== undefined && !isFinished(job) && !isChanged; job = await store.job(jobId)) {
     if (job.state === 'dead') {
-      // A dead letter cannot be cancelled. The message keeps a worker from running steps in the moment between.
+      // A dead letter cannot be cancelled, so it is redriven first. The `terminate` message keeps a worker that claims
+      // it meanwhile from running steps.
       await tell();
       await store.call(() => port.redrive(queue, [jobId]));
     }
     isChanged = (await store.call(() => port.cancel(queue, [jobId]))) > 0;
   }
   if (job?.state === 'running') {
-    // The run can record nothing more, but stays running until its worker has noticed, or its claim has expired.
+    // The cancelled run can record nothing more, but it stays `running` until its worker notices or its claim expires.
     await tell();
     await jobQueue.result(jobId, { waitMaxMs: store.timeoutMs }).catch(() => {});
     job = await store.job(jobId);
@@ -52,11 +53,14 @@ export async function terminate(store: RunStore, id: string): Promise<boolean> {
 }
 
 interface OpenChild extends ChildRun {
-  /** True if the parent's worker may still be about to add it. */
+  /** True if the journal has only announced the child, so that the parent's worker may not have added it yet. */
   readonly isStarting: boolean;
 }
 
-/** Returns the children that have not reported an outcome. It keeps no results in memory. */
+/**
+ * Reads the journal into `unread` and `events`, and returns the children that have not reported an outcome. It keeps no
+ * step results in memory.
+ */
 async function readJournal(
   store: RunStore,
   job: StoredQueueJob,
@@ -86,7 +90,7 @@ async function terminateChild(
   { workflow, id, isStarting }: OpenChild,
 ): Promise<void> {
   const store = context.state(RunStores).of(workflow, timeoutMs);
-  // If the child does not exist yet, a terminated placeholder takes its id, so that it never will.
+  // The child may not exist yet. A placeholder takes its id and is terminated, so the parent's worker cannot add it.
   if (isStarting)
     await store.jobQueue.addJobs([
       runJob(context, workflow, { id, version: 1 }, { delayMs: PLACEHOLDER_DELAY_MS }, NO_CALLER),

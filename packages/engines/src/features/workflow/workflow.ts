@@ -71,7 +71,11 @@ export class Workflow<I = unknown, R = unknown, Tx = never, S = WorkflowSignals>
     return this.startVersion(this.version, id, input, options);
   }
 
-  /** The schema of another version is left to its workers. @internal */
+  /**
+   * Like `start()`, but with a given version. `schema` belongs to the current version, so the input of any other known
+   * version is left for its workers to validate.
+   * @internal
+   */
   async startVersion(
     version: number,
     id: string,
@@ -81,13 +85,13 @@ export class Workflow<I = unknown, R = unknown, Tx = never, S = WorkflowSignals>
   ): Promise<boolean> {
     const { context, schema } = this.#definition;
     const copy = storableInput('the input', input);
-    // The application may change its context during the awaits below.
+    // Capture the caller's context now, because the application may change it during the awaits below.
     const caller = context.hooks.callerOf(options);
     if (schema !== undefined && (version === this.version || version === ANY_VERSION))
       await validated(schema, storable('the input', copy), 'the input', 'workflow');
     if (options.deadlineMs !== undefined) await context.serverClock.refresh();
     const job = this.#newRun(id, copy, options, version, undefined, caller);
-    // The copy of the input is pending too.
+    // The size counts twice, because both the job and the copy of the input stay in memory during the call.
     const [start] = await context.pendingCalls.run(2 * job.data.length, () =>
       isRelayed ? this.store.starts.add([job]) : startBehindSql(this.store, job, options.tx, schema),
     );
@@ -152,7 +156,7 @@ export class Workflow<I = unknown, R = unknown, Tx = never, S = WorkflowSignals>
     return startTrigger(trigger, stream, decide as TriggerFunction<E, WorkflowTriggerAction>, options);
   }
 
-  /** `runs` sends the signals, with its own schemas. @internal */
+  /** Creates the target of a trigger. Its signals go through `runs`, whose schemas validate them. @internal */
   triggerOf(version: number, runs: WorkflowRuns): RunTrigger {
     const { context, schema } = this.#definition;
     return new RunTrigger({
@@ -205,7 +209,10 @@ export class Workflow<I = unknown, R = unknown, Tx = never, S = WorkflowSignals>
     }
   }
 
-  /** Runs change their state meanwhile, so a second pass looks for those that the first has missed. */
+  /**
+   * Yields the histories of all unfinished runs. It lists the states twice, because a run that changes its state during
+   * the first pass can be missed.
+   */
   async *#unfinished(): AsyncGenerator<WorkflowHistory> {
     const seen = new Set<string>();
     const states = ['delayed', 'waiting', 'running', 'dead'] as const;

@@ -1,14 +1,19 @@
 /**
- * Asks the process's `Suspects` whether a consumer may claim a partition. A claim that expires counts as a crash, so
- * the consumer isolates an event's last attempt before it makes the claim, and until it has stored the outcome.
+ * Asks the process's `Suspects` whether a consumer may claim a partition whose events may be crashing the process. An
+ * event's last attempt runs in isolation. The isolation begins before the claim, because a claim that expired while
+ * waiting would count as a crash. It ends when the attempt's outcome is stored.
  */
 import type { IsolatedTurn, Suspects } from '../../../runtime/handlers/suspects.ts';
 
-/** An event is poisoned after this many crashes. From the third on, it was the only event of its batch. */
+/**
+ * After this many crashes, an event is no longer delivered, and the option `whenPoisoned` applies. Events are delivered
+ * one at a time after the second crash, so the later crashes identify the event.
+ */
 export const CRASHES_MAX = 5;
 
 /**
- * The result of `admit` if the batch has nothing to release: it runs no handler, or `afterRound` ends its isolation.
+ * What `admit` returns if the batch has nothing to release when it ends. Either the batch runs no handler, or it runs
+ * in isolation, which `afterRound` ends.
  */
 const ADMITTED: Disposable = { [Symbol.dispose]() {} };
 
@@ -18,7 +23,7 @@ export class Admission implements Disposable {
   #isolated: { readonly partition: number; readonly turn: IsolatedTurn } | undefined;
   #wasReady = false;
 
-  /** @param startRound Called when a claim that was refused may succeed. */
+  /** @param startRound Called when `admit` may now allow a claim that it has refused. */
   constructor(suspects: Suspects, startRound: () => void) {
     this.#suspects = suspects;
     this.#startRound = startRound;
@@ -42,7 +47,10 @@ export class Admission implements Disposable {
     this.#wasReady = this.#isolated?.turn.isolation.isReady === true;
   }
 
-  /** Ends the isolation if its outcome is stored, or if the round could have claimed its partition and has not. */
+  /**
+   * Ends the isolation once the consumer has no batch for the isolated partition, because its outcome is stored or the
+   * round did not claim it. An isolation that was not ready when the round began is kept for the next round.
+   */
   afterRound(held: ReadonlyMap<number, unknown>): void {
     if (this.#isolated !== undefined && this.#wasReady && !held.has(this.#isolated.partition)) this[Symbol.dispose]();
   }

@@ -27,7 +27,10 @@ import { describeEvents } from './work.ts';
 const BATCH = boundary<StreamBatch<unknown>>('batch', { transaction: rejects(ANY), complete: rejects(ANY) });
 const CONSUME = new Operation('stream.consume');
 
-/** Single events are acknowledged after this time, even if their batch has more. It bounds what a crash repeats. */
+/**
+ * With a handler of single events, a batch starts no further event after this time, and its progress is stored. This
+ * limits the work that is repeated after a crash.
+ */
 const ACKNOWLEDGE_MS = 1000;
 const RETRY_MS = 250;
 
@@ -36,7 +39,7 @@ const asyncHooks = globalThis.process?.getBuiltinModule?.('node:async_hooks');
 /** The batch whose handler the current code runs in. */
 const current: AsyncLocalStorage<unknown> | undefined = asyncHooks && new asyncHooks.AsyncLocalStorage();
 
-/** The events that a claim of this cursor is for. `last` is the last offset of its partition. */
+/** Returns the range of events to read under a claim of this cursor. `last` is the last offset of its partition. */
 export function rangeOf({ slot, value }: Versioned<Cursor>, last: number, { sizeMax }: ConsumeSettings): StreamRange {
   const most = value.singleThrough === undefined ? Math.min(sizeMax, value.sizeMax ?? sizeMax) : 1;
   return { partition: slot, after: value.offset, limit: Math.min(most, last - value.offset) };
@@ -59,13 +62,13 @@ export interface ConsumerConfig<Tx> {
 
 export interface Claim {
   readonly cursor: Versioned<Cursor>;
-  /** A moment before the store's clock showed `nowMs`. The claim lasts `ttlMs` from then at least. */
+  /** A local time just before the store's clock showed `nowMs`. The claim lasts at least until `ttlMs` after it. */
   readonly sentAt: Instant;
   readonly nowMs: number;
   readonly range: StreamRange;
-  /** Older events are passed over. */
+  /** Events older than this time are skipped. Set if a seek has moved the group to a future time. */
   readonly notBeforeMs: number | undefined;
-  /** The right to run, from `Admission.admit`. Dispose of it when the batch has ended. */
+  /** The permission to run the batch, from `Admission.admit`. Dispose of it when the batch has ended. */
   readonly turn: Disposable | undefined;
 }
 
@@ -87,13 +90,13 @@ export class Batch<Tx> implements HandlerRun {
   /** The call of the handler that is in progress. */
   #call: { readonly events: readonly StoredStreamEvent[]; readonly startedAt: Instant } | undefined;
   #timer: Disposable | undefined;
-  /** The outcome of a call that has exceeded `runMaxMs`. It applies however that call ends. */
+  /** The cursor to store after a handler call has exceeded `runMaxMs`, even if that call later succeeds. */
   #timedOut: Promise<Cursor> | undefined;
   #transaction: BatchTransaction<Tx> | undefined;
 
   /**
-   * @param events Those of the claim's range, if the store has returned them with the claim. No field keeps them,
-   * because a batch lives until its outcome is stored, and the garbage collector would copy them meanwhile.
+   * @param events The events of the claim's range, if the store has returned them with the claim. They are not kept in
+   * a field: this object lives until its outcome is stored, and the garbage collector would keep copying them.
    */
   constructor(
     config: ConsumerConfig<Tx>,
@@ -136,17 +139,23 @@ export class Batch<Tx> implements HandlerRun {
     return this.#transaction?.mayBeCommitted !== true;
   }
 
-  /** Whether the caller may be this batch's handler, which would wait for itself if it awaited the batch. */
+  /**
+   * Whether the current code may be running inside this batch's handler. A handler that awaited the end of its own
+   * batch would deadlock.
+   */
   get mayBeCaller(): boolean {
     return this.outcome === undefined && (current === undefined || current.getStore() === this);
   }
 
-  /** Aborts the handler's signal. Its rejection then does not count as a failure. */
+  /** Aborts the handler's signal. If the handler then rejects, that does not count as a failed attempt. */
   interrupt(reason: unknown): void {
     this.#controller.abort(reason);
   }
 
-  /** Reports that the claim has ended. That is expected if the handler's own transaction has ended it. */
+  /**
+   * Interrupts the handler with `lease-lost`, because the claim is gone. Does nothing if the batch has ended, or if the
+   * handler's own transaction may have ended the claim by moving the cursor.
+   */
   lose(): void {
     if (!this.isAtLeastOnce || this.outcome !== undefined) return;
     const { group } = this.#config;
@@ -169,8 +178,8 @@ export class Batch<Tx> implements HandlerRun {
   }
 
   /**
-   * Whether the handler may be called. It reads the clock, because after a pause the timer of the renewal has not fired
-   * yet.
+   * Whether the handler may be called. It checks the claim's remaining time too, because a process that was paused can
+   * resume before the timer that reports the expiry has fired.
    */
   get #mayCall(): boolean {
     return !this.#controller.signal.aborted && !this.#draining.aborted && this.#renewal.remainingMs > 0;
@@ -195,7 +204,7 @@ export class Batch<Tx> implements HandlerRun {
     return isApplied ? settings.ttlMs : undefined;
   }
 
-  /** Never rejects. */
+  /** Handles the batch, and returns the cursor to store. Never rejects. */
   async #run(given: readonly StoredStreamEvent[] | undefined): Promise<Cursor> {
     const { log, handler } = this.#config;
     const { crashes = 0 } = this.cursor.value;
@@ -224,7 +233,10 @@ export class Batch<Tx> implements HandlerRun {
     return this.#timedOut ?? this.#progress;
   }
 
-  /** Returns undefined after a failure, which is not the fault of an event. */
+  /**
+   * Returns the batch's events up to the first gap. Returns undefined if the read fails, which does not count as a
+   * failed attempt of any event.
+   */
   async #read(given: readonly StoredStreamEvent[] | undefined): Promise<readonly StoredStreamEvent[] | undefined> {
     const { log } = this.#config;
     const { range } = this.#claim;
@@ -314,7 +326,10 @@ export class Batch<Tx> implements HandlerRun {
     return Object.assign(event, { body: await validated(this.#config.schema!, event.body, 'the body', 'stream') });
   }
 
-  /** An invalid or undecodable event ends the batch before it, and then fails a batch of its own. */
+  /**
+   * Decodes and validates the events, and returns those before the first invalid one. Throws if the very first is
+   * invalid. So an invalid event fails only the batch that begins with it.
+   */
   async #validPrefix(all: readonly StoredStreamEvent[]): Promise<StreamEvent[]> {
     const valid: StreamEvent[] = [];
     try {
@@ -326,7 +341,10 @@ export class Batch<Tx> implements HandlerRun {
     return valid;
   }
 
-  /** Calls the handler for the events of the current call, unless the claim has ended while it waited for its turn. */
+  /**
+   * Calls the handler for the events of `#call`. The call may first yield to the event loop. The handler is not called
+   * if the claim has ended or the consumer has begun to stop by then.
+   */
   async #invoke(call: () => unknown): Promise<void> {
     const { log, group, handler, settings } = this.#config;
     const { context } = log;

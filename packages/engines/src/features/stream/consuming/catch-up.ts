@@ -1,4 +1,4 @@
-/** The goal of `consumer.stopWhenCaughtUp()`. */
+/** Decides when `consumer.stopWhenCaughtUp()` is done: the group has handled all events from before that call. */
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { Log } from '../storage/log.ts';
 import type { Cursor, Snapshot, Versioned } from '../storage/records.ts';
@@ -8,7 +8,7 @@ export class CatchUp<Tx> {
   result: { readonly error?: unknown } | undefined;
   readonly #log: Log<Tx>;
   readonly #group: string;
-  /** The last offset of each partition at the time of the call. */
+  /** The goal: the last offset of each partition when `stopWhenCaughtUp()` was called. */
   #offsets: readonly number[] | undefined;
 
   constructor(log: Log<Tx>, group: string) {
@@ -20,11 +20,11 @@ export class CatchUp<Tx> {
     this.#offsets ??= (await this.#log.loadLatest()).state.offsets;
   }
 
-  /** Sets the result if no partition is left that can still get closer to the goal. */
+  /** Sets `result` to success if all partitions have caught up, or to an error if all remaining ones have stopped. */
   check(snapshot: Snapshot, cursors: readonly Versioned<Cursor>[]): void {
     const offsets = this.#offsets;
     if (offsets === undefined) return;
-    // A failover may have lost some of the events.
+    // The goal is capped at the current last offset, because a failover may have lost some of the events.
     const left = cursors.filter(
       ({ slot, value }) => value.offset < Math.min(offsets[slot] ?? 0, snapshot.state.offsets[slot]!),
     );
@@ -35,7 +35,7 @@ export class CatchUp<Tx> {
     }
   }
 
-  /** Call it when the consumer has stopped. */
+  /** Throws unless the group has caught up. Call it after the consumer has stopped. */
   throwUnlessReached(): void {
     const message = `the consumer ${this.#group} of stream ${this.#log.name} was stopped before it had caught up`;
     if (this.result === undefined) throw new EngineError('closed', message);

@@ -6,8 +6,8 @@ import type { Cursor, Versioned } from '../storage/records.ts';
 export type Candidate = Versioned<Cursor>;
 
 /**
- * When a consumer may claim a cursor, on the store's clock. If the cursor has its own claim, the response to that was
- * lost, because a consumer does not ask about the partitions that it is handling.
+ * Returns the time from which `consumer` may claim a cursor, on the store's clock. A claim by `consumer` itself is
+ * ignored. This function is not called for partitions with a running batch, so the response to that claim was lost.
  */
 export function claimableAtMs({ claim, retryAtMs = 0, isStopped }: Cursor, consumer: string): number {
   if (isStopped) return Number.POSITIVE_INFINITY;
@@ -20,14 +20,20 @@ export function claimableAtMs({ claim, retryAtMs = 0, isStopped }: Cursor, consu
  */
 const GATHER_MS = 20;
 
-/** How much longer a partition with `backlog` events should collect more. A clock that went back ends that. */
+/**
+ * Returns how many more milliseconds a partition with `backlog` unread events should collect events before it is
+ * claimed. Returns 0 if it has a full batch, or if the store's clock has gone back since its last claim.
+ */
 export function gatheringMs({ servedAtMs = 0 }: Cursor, backlog: number, sizeMax: number, nowMs: number): number {
   return backlog >= sizeMax || nowMs < servedAtMs
     ? 0
     : Math.max(0, servedAtMs - (servedAtMs % GATHER_MS) + GATHER_MS - nowMs);
 }
 
-/** Whether a single event is waiting. It is not held back, because its producer may be waiting for its effect. */
+/**
+ * Whether exactly one event is unread in all the candidates. That event is claimed without waiting for more, because
+ * its producer may be waiting for it to be handled.
+ */
 export const isLone = (candidates: readonly Candidate[], offsets: readonly number[]): boolean =>
   candidates.length === 1 && offsets[candidates[0]!.slot] === candidates[0]!.value.offset + 1;
 
@@ -39,13 +45,13 @@ export interface ClaimTerms {
   readonly consumer: string;
   readonly nowMs: number;
   readonly ttlMs: number;
-  /** The last offset of a full batch. */
+  /** The offset of the last event that the claim would cover with a full batch. */
   readonly through: number;
 }
 
 /**
- * Returns the cursor with a new claim. Taking over an expired claim counts a crash. After two, the events of that batch
- * are delivered one at a time.
+ * Returns the cursor with a new claim. Taking over another consumer's expired claim counts as a crash. After two
+ * crashes, the events up to `through` are delivered one at a time, to find the one that causes them.
  */
 export function claimed(cursor: Cursor, { consumer, nowMs, ttlMs, through }: ClaimTerms): Cursor {
   const hasCrashed = cursor.claim !== undefined && cursor.claim.consumer !== consumer;

@@ -10,7 +10,10 @@ export class ConsumerState<Tx> {
   readonly draining: AbortController = new AbortController();
   /** When to start the next round. */
   roundAt: number = Number.NEGATIVE_INFINITY;
-  /** While a partition is collecting events, a round is near, and wake-ups wait for it. */
+  /**
+   * Until this time, a partition is collecting events for a fuller batch. A round is scheduled for then, so wake-ups do
+   * not start an earlier one.
+   */
   gathersUntil: number = Number.NEGATIVE_INFINITY;
   readonly #config: ConsumerConfig<Tx>;
 
@@ -36,7 +39,7 @@ export class ConsumerState<Tx> {
     return this.isWorking ? this.#config.settings.concurrentMax - this.running : 0;
   }
 
-  /** Returns whether a delay is over, and otherwise schedules a round for its end. */
+  /** Returns true if a remaining delay of `inMs` is over. Otherwise it schedules a round for the end of the delay. */
   isDue(inMs: number): boolean {
     if (inMs > 0) this.roundAt = Math.min(this.roundAt, this.now + inMs);
     return inMs <= 0;

@@ -40,7 +40,10 @@ class Consumers {
   }
 }
 
-/** A handler that is still running this long after its call of `stop()` is taken to be awaiting it. */
+/**
+ * When a handler calls `stop()` and is still running after this time, it is assumed to be awaiting that call. The call
+ * then resolves, to avoid a deadlock.
+ */
 const OWN_STOP_MS = 1000;
 
 export class Consumer<Tx> implements StreamConsumer {
@@ -59,9 +62,12 @@ export class Consumer<Tx> implements StreamConsumer {
   /** The group as of the latest round. Undefined until the consumer has joined it. */
   #group: Group | undefined;
   #catchUp: CatchUp<Tx> | undefined;
-  /** Whether there may be events that the latest response did not show. */
+  /** Whether events may have been appended since the store's latest response. */
   #expectsEvents = false;
-  /** Whether the latest response had events without a position, and no numbering for them. */
+  /**
+   * Whether the store's latest response reported pending events without proposing positions for them. The next round
+   * then numbers them with a separate request.
+   */
   #mustSequence = false;
   #watch: Disposable | undefined;
   #workedAt: number | undefined;
@@ -77,7 +83,8 @@ export class Consumer<Tx> implements StreamConsumer {
     this.#pause = new WakeableWait(context.env);
     this.#admission = new Admission(context.suspects, this.#onDue);
     this.#planner = new RoundPlanner(config, this.#state, this.#cursors, this.#admission);
-    // As a holding, the consumer is interrupted by `close()` and SIGTERM, and is released when their time is up.
+    // Registering a `Holding` lets `close()` and SIGTERM interrupt the handlers. When the time for the shutdown is up,
+    // `release` ends the claims without waiting for the handlers.
     const holding: Holding = {
       name: `the partitions of stream ${name}`,
       interrupt: (reason) => {
@@ -122,7 +129,8 @@ export class Consumer<Tx> implements StreamConsumer {
     this.drain();
     const caller = [...this.#state.batches.values()].find((batch) => batch.mayBeCaller);
     if (caller === undefined) return this.#done;
-    // A handler that has only started the stop ends soon, and then the caller should wait like any other.
+    // The caller may be a handler, which would deadlock if it awaited its own end. If its batch is still running after
+    // `OWN_STOP_MS`, resolve early. Otherwise it was not awaiting this call, so wait for the full stop.
     return new Promise((resolve) => {
       const timer = after(this.#config.log.context.env, OWN_STOP_MS, () => caller.outcome ?? resolve());
       void this.#done.finally(() => timer[Symbol.dispose]()).then(resolve);
@@ -146,7 +154,8 @@ export class Consumer<Tx> implements StreamConsumer {
   // biome-ignore lint/suspicious/noConfusingVoidType: most stores yield nothing
   readonly #onWakeup = (news?: StreamNews | void): void => {
     if (news) this.#latest.add(news);
-    // The latest numbering lacks the events that arrive while partitions are collecting them.
+    // The next round is delayed while partitions collect events. The numbering in the latest snapshot would miss the
+    // events that arrive meanwhile, so make that round load a new one.
     if (this.#state.gathersUntil > this.#state.now && this.#config.log.store.sequence !== undefined)
       this.#latest.forget();
     this.#expectsEvents = true;
@@ -160,7 +169,11 @@ export class Consumer<Tx> implements StreamConsumer {
     this.#pause.wake();
   };
 
-  /** @param answer Set if the wait loop has found a change, which is usually new events. */
+  /**
+   * Starts a round that loads all cursors.
+   *
+   * @param answer Set if the shared poller (`WaitLoop`) detected a change in the stream, usually new events.
+   */
   readonly #onDue = (answer?: unknown): void => {
     this.#expectsEvents ||= answer !== undefined;
     this.#cursors.doubt('all');
@@ -210,11 +223,11 @@ export class Consumer<Tx> implements StreamConsumer {
         this.drain();
       }
       if (this.#group === undefined && !isTransient(error)) this.refusal.set(this.#config, error);
-      // The health monitor reports outages.
+      // An outage needs no warning here, because the health monitor reports it.
       if (!isOutage(error)) this.#state.warn(`keeps retrying: ${reasonOf(error)}`);
       return false;
     } finally {
-      // A stopping consumer gives up an outcome when its claim has expired.
+      // A stopping consumer stops trying to store a batch's outcome once the batch's claim has expired.
       for (const [partition, { endedAt }] of this.#state.batches)
         if (!this.#state.isWorking && this.#state.now - endedAt > settings.ttlMs) this.#state.batches.delete(partition);
       this.#admission.afterRound(this.#state.batches);
@@ -226,12 +239,12 @@ export class Consumer<Tx> implements StreamConsumer {
     const cursors = this.#cursors;
     const isAnswered = this.#latest.isNew && !(this.#expectsEvents && this.#state.isWorking);
     const sequences = this.#mustSequence && this.#state.isWorking;
-    // A wake-up that arrives during the round moves these forward again.
+    // Reset these before the first request, so that a wake-up during this round causes another round.
     this.#state.roundAt = Number.POSITIVE_INFINITY;
     this.#expectsEvents = this.#mustSequence = this.#latest.isNew = false;
     this.#watch?.[Symbol.dispose]();
     if (sequences) await log.sequence();
-    // The transaction of a batch changes its cursor.
+    // A handler's transaction changes the stored cursor, so the consumer's copy of it is then outdated.
     const mustLoad = cursors.isInDoubt || [...this.#state.batches.values()].some((batch) => !batch.isAtLeastOnce);
     const estimate = mustLoad ? undefined : this.#latest.estimate(log.name, this.#state.now, settings.ttlMs);
     const slots = cursors.choose(this.#state.batches.keys(), this.#state.room, log.nowMs);
@@ -241,13 +254,16 @@ export class Consumer<Tx> implements StreamConsumer {
       if (isAnswered || this.#state.gathersUntil > this.#state.now) return this.#rest(estimate);
     }
     const sentAt = this.#state.now;
-    // A numbering that keeps failing must not keep outcomes from being stored.
+    // A retry does not ask for a numbering. If that is what keeps failing, the outcomes can still be stored.
     const view = { snapshot: await log.load(cursors.selections(slots), this.#state.isWorking && !isRetry), sentAt };
     if (view.snapshot.group(name) === undefined) return this.#onMissing(this.#group!);
     if (this.#learn(view, slots) && !(await this.#act(view, slots))) this.#rest(view);
   }
 
-  /** Returns false, and starts a round that loads everything, if the group or the stream has been replaced. */
+  /**
+   * Updates the known group and cursors from a response of the store. If the group is missing or the stream has been
+   * replaced, it returns false and starts a round that loads all cursors.
+   */
   #learn(view: View, slots: readonly number[] | undefined): boolean {
     const { snapshot } = view;
     const { hasUnsequenced, numbering } = snapshot.state;
@@ -263,14 +279,19 @@ export class Consumer<Tx> implements StreamConsumer {
     return true;
   }
 
-  /** Stores outcomes and claims batches. Returns whether that has also loaded what the next round plans from. */
+  /**
+   * Stores the outcomes of finished batches, and claims new batches. Returns true if a new snapshot came back, from
+   * which the next round can plan.
+   */
   async #act(view: View, slots: readonly number[] | undefined, isEstimate = false): Promise<boolean> {
     const { log, settings } = this.#config;
     const { changes, others, wakes } = this.#planner.plan(view.snapshot, this.#group!);
-    // A numbering from a load is applied immediately. One from an estimate can wait for the claims.
+    // Even with nothing to write, a freshly loaded numbering is sent immediately. A numbering from an estimate waits
+    // while partitions are collecting events, and is sent with their claims.
     const mayWait = isEstimate && this.#state.gathersUntil > this.#state.now;
     if (changes.length + others.length === 0 && (view.snapshot.state.numbering === undefined || mayWait)) return false;
-    // A claim that stores no outcome need not wait for the disk. If it is lost, its version fences the batch.
+    // A claim that does not also store an outcome need not wait for the disk. If a server crash loses the claim, the
+    // cursor's version no longer matches, so the batch cannot commit.
     const own = changes.map(({ cursor }) => ({
       ...writeOf(log.context.env, cursor, cursor.value),
       mayBeLost: !this.#state.batches.has(cursor.slot),
@@ -305,7 +326,10 @@ export class Consumer<Tx> implements StreamConsumer {
     if (this.#catchUp?.result !== undefined) this.drain();
   }
 
-  /** Joining a removed group again would replay the whole stream, which the operator cannot have meant. */
+  /**
+   * Handles a group that is missing from the stream's header. If a failover has lost the group, it is created again. If
+   * an operator has removed it, the consumer stops, because joining again would replay the whole stream.
+   */
   async #onMissing(group: Group): Promise<void> {
     const { log } = this.#config;
     for (const batch of this.#state.batches.values()) batch.lose();
@@ -321,7 +345,11 @@ export class Consumer<Tx> implements StreamConsumer {
     this.#onDue();
   }
 
-  /** @param offsets The latest that are known. */
+  /**
+   * Notes a successful write of a cursor, and starts a batch if the write was a claim.
+   *
+   * @param offsets The last offset of each partition, as far as known.
+   */
   #onWritten(
     { cursor: planned, turn }: Change,
     version: number,
@@ -333,7 +361,7 @@ export class Consumer<Tx> implements StreamConsumer {
     this.#cursors.set(cursor);
     this.#state.batches.delete(cursor.slot);
     const range = cursor.value.claim && rangeOf(cursor, offsets[cursor.slot]!, this.#config.settings);
-    // After a wrong wake-up there are no events, and the next round releases the claim.
+    // The claim has no events if it was planned from an outdated wake-up. The next round then releases it.
     if (range === undefined || range.limit < 1) return turn?.[Symbol.dispose]();
     const events = result === true ? undefined : result;
     const { notBeforeMs } = this.#group!;
@@ -344,7 +372,7 @@ export class Consumer<Tx> implements StreamConsumer {
     );
   }
 
-  /** Ends a round, and waits for changes unless another is due. */
+  /** Ends a round. If the consumer has room for a batch and no round is due, it starts polling for changes. */
   #rest({ snapshot, sentAt: since }: View): void {
     this.#checkCatchUp(snapshot);
     if (this.#state.room <= 0 || this.#state.roundAt <= this.#state.now) return;

@@ -16,7 +16,10 @@ import { describeEvents } from './work.ts';
 
 const MESSAGE_MAX_LENGTH = 500;
 
-/** Most failures have nothing to do with the events, so a batch is tried whole once more before it is halved. */
+/**
+ * Returns the size of the next batch after a failure. The first retry keeps the size, because most failures are not
+ * caused by an event. Later retries halve it, to find the event that fails.
+ */
 const sizeAfterFailure = (size: number, isFirst: boolean): number => (isFirst ? size : Math.ceil(size / 2));
 
 interface Config<Tx> {
@@ -26,7 +29,10 @@ interface Config<Tx> {
   readonly meter: Meter | undefined;
 }
 
-/** Each method takes the cursor before the failed events, and returns the cursor to store. None rejects. */
+/**
+ * Handles the failures of one partition. `count`, `poison`, `stop` and `afterCommit` take the cursor from before the
+ * failed events, and return the cursor to store. They never reject.
+ */
 export class Failures<Tx> {
   readonly #config: Config<Tx>;
   readonly #partition: number;
@@ -97,14 +103,14 @@ export class Failures<Tx> {
     return { ...cursor, error: this.#stored(failure), isStopped: true };
   }
 
-  /** The transaction has moved the cursor, so the error can only be reported. */
+  /** Warns of a handler that has failed after its transaction committed. The cursor has moved, so there is no retry. */
   async afterCommit(cursor: Cursor, error: unknown): Promise<Cursor> {
     const message = `${this.#subject} has failed after its transaction, and will not retry: ${reasonOf(error)}`;
     this.#config.log.context.warnings.emit('QUORATE_STREAM', message, error);
     return cursor;
   }
 
-  /** The health monitor reports outages. */
+  /** Warns that a request to the store has failed. Outages are left out, because the health monitor reports them. */
   warnOfRequest(error: unknown): void {
     if (isOutage(error)) return;
     this.#config.log.context.warnings.once('QUORATE_STREAM', `${this.#subject} keeps retrying: ${reasonOf(error)}`);

@@ -7,7 +7,7 @@ import type { Log } from '../storage/log.ts';
 
 const PREFIX = 'stream/';
 
-/** It measures all groups of each stream, also those whose consumers have stopped. */
+/** Measures the lag of every group of the given streams, including groups without a running consumer. */
 const measureLag: BacklogProbe = async (context, subjects) => {
   const names = subjects.map((subject) => subject.slice(PREFIX.length));
   return (await statusesOf(context, names)).flatMap(

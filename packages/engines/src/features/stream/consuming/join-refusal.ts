@@ -3,11 +3,14 @@ import { ProcessDirectory, type ProcessTask } from '../../../runtime/process-dir
 import type { ConsumerConfig } from './batch.ts';
 import { describeEvents } from './work.ts';
 
-/** Why a consumer's group cannot be created. The process directory reports it while that lasts, and `onFailed` once. */
+/**
+ * Holds the error that keeps a consumer from creating or joining its group. The process directory lists the error until
+ * the consumer has joined. The `onFailed` hook is called once for each new error.
+ */
 export class JoinRefusal {
   failure: ProcessTask['failure'];
 
-  /** @param refusal Undefined once the consumer has joined. */
+  /** @param refusal The error of the attempt to join, or undefined if the consumer has joined. */
   set<Tx>(config: ConsumerConfig<Tx>, refusal: unknown): void {
     const { context } = config.log;
     const error = refusal === undefined ? undefined : reasonOf(refusal);

@@ -14,10 +14,13 @@ import {
 } from '../storage/records.ts';
 import { claimableAtMs, inTurn } from './claims.ts';
 
-/** The partitions that wait for something are loaded in turn, this many in each round. */
+/**
+ * The most cursors that a round loads of partitions that cannot be claimed yet, because they are claimed, stopped or
+ * waiting for a retry. The least recently loaded come first.
+ */
 const WAITING_MAX = 16;
 
-/** How much the next round loads: what it is likely to write, all partitions with unread events, or all. */
+/** Which cursors the next round loads: those that it is likely to write, all with unread events, or all. */
 type Scope = 'likely' | 'unread' | 'all';
 
 export class KnownCursors {
@@ -38,7 +41,10 @@ export class KnownCursors {
     this.#consumer = consumer;
   }
 
-  /** The sum of the cursors' versions, which the wait loop compares with the stored sum. */
+  /**
+   * The sum of the cursors' versions. The shared poller (`WaitLoop`) detects changes by comparing it with the sum in
+   * the store.
+   */
   get versions(): number {
     return this.#stored.reduce((sum, { version }) => sum + version, 0);
   }
@@ -48,12 +54,12 @@ export class KnownCursors {
     return this.#scope !== 'likely';
   }
 
-  /** Starts a round that plans without loading. */
+  /** Counts a round that plans without loading. After that, `isFresh` is false for every cursor. */
   age(): void {
     this.#round += 1;
   }
 
-  /** Makes the next round load more, because what is known may be wrong. */
+  /** Widens the set of cursors that the next round loads, because the known ones may be outdated. */
   doubt(scope: Exclude<Scope, 'likely'>): void {
     if (this.#scope !== 'all') this.#scope = scope;
   }
@@ -81,7 +87,10 @@ export class KnownCursors {
     return [...slots, ...(scope === 'unread' ? unread : likely).map(({ slot }) => slot)];
   }
 
-  /** The records of these partitions, and the group's request. */
+  /**
+   * Selects what to load from the store: the cursors and renewals of these partitions, and the record in which a
+   * consumer asks the others for a partition (`Request`).
+   */
   selections(slots: readonly number[] | undefined): StreamSelection[] {
     return [
       { set: cursorsOf(this.#group), slots },
@@ -89,7 +98,10 @@ export class KnownCursors {
     ];
   }
 
-  /** Returns false if the stream has been created again with other partitions, so that all must be loaded. */
+  /**
+   * Replaces the known cursors of `slots` with those of the snapshot. Returns false if the stream has been created
+   * again with another partition count. The caller must then load all cursors.
+   */
   update(snapshot: Snapshot, group: Group, slots: readonly number[] | undefined): boolean {
     const offsets = snapshot.plannedOffsets;
     if (slots === undefined) this.#stored = [];

@@ -1,7 +1,7 @@
 /**
- * The stream as a consumer last saw it, and what its wake-ups have added. With `StreamStore.exchange`, the consumer
- * plans from this instead of loading first. That is safe, because its writes depend on the versions of the header and
- * of their cursors, and the response shows which events exist.
+ * Keeps a consumer's latest snapshot of the stream, and the new events that wake-ups have announced since. If the store
+ * has `exchange`, the consumer plans a round from these instead of loading first. An outdated plan is safe: each write
+ * is conditional on the versions of the header and of its cursor, and the response shows which events exist.
  */
 import { Instant } from '@quorate/patterns/base';
 import type { StreamNews, StreamNumbering, StreamState } from '../../../ports/stream-store.ts';
@@ -9,22 +9,25 @@ import { Snapshot } from '../storage/records.ts';
 
 export interface View {
   readonly snapshot: Snapshot;
-  /** A moment before the store's clock showed the snapshot's time. */
+  /** A local time just before the store's clock showed the snapshot's `nowMs`. */
   readonly sentAt: Instant;
 }
 
 export class LatestSnapshot {
-  /** Whether the next round only has to act on the response that has just arrived. */
+  /** Whether the snapshot came with the previous round's writes, so that the next round need not load again. */
   isNew = false;
   #latest: (View & { readonly receivedAt: Instant; readonly offsets: number[] }) | undefined;
-  /** The numbering from a wake-up. Only one estimate uses it, because it may concern another stream. */
+  /**
+   * The numbering that the latest wake-up has announced. It is used for one estimate only, because it may belong to
+   * another stream of the same name.
+   */
   #announced: StreamNumbering | undefined;
 
   set({ snapshot, sentAt }: View, receivedAt: Instant): void {
     this.#latest = { snapshot, sentAt, receivedAt, offsets: [...snapshot.state.offsets] };
   }
 
-  /** Makes the next round load. */
+  /** Discards the snapshot, so that the next round loads a new one. */
   forget(): void {
     this.#latest = undefined;
   }
@@ -35,7 +38,7 @@ export class LatestSnapshot {
     else if (news.offset > offsets[news.partition]!) offsets[news.partition] = news.offset;
   }
 
-  /** Estimates the stream at `now`, unless the snapshot is older than `ageMaxMs`. */
+  /** Estimates the stream's state at `now`. Returns undefined without a snapshot, or if it is older than `ageMaxMs`. */
   estimate(stream: string, now: Instant, ageMaxMs: number): View | undefined {
     if (this.#latest === undefined || now - this.#latest.sentAt > ageMaxMs) return undefined;
     const { snapshot, sentAt, receivedAt, offsets } = this.#latest;
@@ -45,7 +48,10 @@ export class LatestSnapshot {
     return { snapshot: new Snapshot(stream, state, snapshot.header), sentAt: Instant.add(sentAt, elapsedMs) };
   }
 
-  /** Returns the announced numbering if it can still be applied, and goes further than that of the state. */
+  /**
+   * Chooses between the numbering from a wake-up and the snapshot's own. The former is chosen if it can still be
+   * applied and numbers more events.
+   */
   #takeNumbering({ head, offsets, numbering }: StreamState): StreamNumbering | undefined {
     const announced = this.#announced;
     this.#announced = undefined;

@@ -15,10 +15,10 @@ import type { ConsumerState } from './consumer-state.ts';
 import type { KnownCursors } from './known-cursors.ts';
 import { mustShare, requestWrites } from './sharing.ts';
 
-/** The pause before a cursor is tried again that a transaction has locked. */
+/** The pause before retrying the write of a cursor that an open transaction has locked. */
 const BLOCKED_MS = 250;
 
-/** A cursor's new value. With a claim, it starts a batch. */
+/** A planned write of a cursor. If the new value has a claim, a successful write starts a batch. */
 export interface Change {
   readonly cursor: Versioned<Cursor>;
   readonly turn?: Disposable | undefined;
@@ -54,7 +54,8 @@ export class RoundPlanner<Tx> {
         this.#state.warn('has fallen behind keepMaxMs and has missed events: seek or skip');
     }
     const free = unread.filter((cursor) => this.#isClaimable(cursor, nowMs));
-    // An in-process backend has no requests to save, and tests with fake timers would have to advance them.
+    // Collecting events for fuller batches saves requests, which cost nothing on an in-process backend. The delay would
+    // also force tests with fake timers to advance the clock.
     const gathers = log.context.backend.isInProcess !== true && !isLone(free, offsets);
     const ready = inTurn(gathers ? free.filter((cursor) => this.#hasGathered(cursor, snapshot)) : free);
     const request = snapshot.record<Request>(renewalsOf(group.name), offsets.length);
@@ -71,7 +72,7 @@ export class RoundPlanner<Tx> {
       changes.set(cursor.slot, { cursor: { ...cursor, value }, turn });
       claims += 1;
     }
-    // The consumer that has asked may be gone.
+    // A partition was left for another consumer, which may be gone. So look again when its request expires.
     if (shares) this.#state.isDue(request.value!.untilMs - nowMs);
     const demand = {
       consumer: this.#state.id,
@@ -84,7 +85,10 @@ export class RoundPlanner<Tx> {
     return { changes: [...changes.values()], others, wakes };
   }
 
-  /** Usually another consumer was faster, and the next round finds another version. */
+  /**
+   * Handles a write that the store has refused. Usually another consumer wrote the cursor first, and the next round
+   * loads its new version. If the version is unchanged, the cursor is locked, and is left alone for `BLOCKED_MS`.
+   */
   onConflict({ cursor, turn }: Change): void {
     turn?.[Symbol.dispose]();
     this.#blocked.set(cursor.slot, { version: cursor.version, until: this.#state.now + BLOCKED_MS });
@@ -104,7 +108,8 @@ export class RoundPlanner<Tx> {
     const blocked = this.#blocked.get(stored.slot);
     if (blocked?.version === stored.version && !this.#state.isDue(blocked.until - this.#state.now)) return undefined;
     if (isHeld) return { ...stored, value: batch.outcome! };
-    // A seek has kept the claim of a batch that has now ended, or the response to the claim was lost.
+    // This consumer has no batch for the cursor, so it releases any claim of its own. That claim is left over if a seek
+    // kept it for a batch that has now ended, or if the response to the claim was lost.
     return stored.value.claim?.consumer === this.#state.id
       ? { ...stored, value: { ...stored.value, claim: undefined } }
       : stored;
@@ -120,7 +125,8 @@ export class RoundPlanner<Tx> {
 
   #isClaimable(cursor: Candidate, nowMs: number): boolean {
     if (!this.#state.isDue(claimableAtMs(cursor.value, this.#state.id) - nowMs)) return false;
-    // A renewal does not change the cursor, so the write of a takeover would not conflict with it.
+    // Taking over an expired claim needs a fresh load. Its holder may have renewed it, and a renewal is a separate
+    // record, so the conditional write of the cursor would not notice.
     return cursor.value.claim === undefined || this.#isCurrent(cursor);
   }
 

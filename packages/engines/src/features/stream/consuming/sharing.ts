@@ -1,4 +1,7 @@
-/** A busy consumer claims its partitions again as it releases them, so one that gets none has to ask. */
+/**
+ * Balances partitions between the consumers of a group. A busy consumer claims a partition again in the write that ends
+ * its previous claim. So a consumer with too few partitions stores a `Request`, and a busier one leaves it one.
+ */
 import type { StreamWrite } from '../../../ports/stream-store.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import type { ConsumeSettings } from '../options.ts';
@@ -18,7 +21,7 @@ function isOutnumbered(candidates: readonly Candidate[], consumer: string, held:
 export const mustShare = (request: Request | undefined, consumer: string, count: number, nowMs: number): boolean =>
   request !== undefined && request.consumer !== consumer && request.untilMs > nowMs && count >= request.held + 2;
 
-/** What a consumer has, and what it has room for. */
+/** How many partitions a consumer holds, and the partitions with unread events that it would like to claim. */
 interface Demand {
   readonly consumer: string;
   readonly held: number;
@@ -26,7 +29,7 @@ interface Demand {
   readonly nowMs: number;
 }
 
-/** Returns the write that makes, changes or withdraws a consumer's request, if any. */
+/** Returns the write, if any is needed, that stores, updates or deletes this consumer's request for a partition. */
 export function requestWrites(
   env: EngineEnv,
   { pollMs, ttlMs }: ConsumeSettings,

@@ -1,6 +1,6 @@
 /**
- * `batch.transaction()` and `batch.complete()`. The cursor is written last, so a consumer that is paused in the
- * application's work does not keep its successor from claiming the partition.
+ * Implements `batch.transaction()` and `batch.complete()`. The cursor is the last write of the transaction. So a
+ * process that stalls in the application's work holds no lock on it, and another consumer can claim the partition.
  */
 import { Instant } from '@quorate/patterns/base';
 import type { StreamWrite } from '../../../ports/stream-store.ts';
@@ -53,9 +53,9 @@ export class BatchTransaction<Tx> {
   readonly complete = (tx: Tx): Promise<void> => this.#remember(this.#moveCursor(tx));
 
   /**
-   * Settles like the handler's last transaction, even if the handler has not awaited it or has caught its error.
-   * Acknowledging the batch would lose its writes. Only the stored cursor shows whether the handler has committed the
-   * transaction that it passed to `complete`.
+   * Waits for the handler's last transaction, and rejects if that has failed, even if the handler did not await it or
+   * caught its error. Otherwise the batch would be acknowledged without its writes. After `complete`, the application
+   * commits the transaction itself, so this method reads the stored cursor to check that it did.
    */
   async ended(): Promise<void> {
     await this.#latest;

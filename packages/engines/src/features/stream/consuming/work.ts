@@ -10,7 +10,7 @@ export function describeEvents(
   isBatch: boolean = false,
 ): StoredWork {
   const items = events.map((event) => ({ id: event.id, context: headersOf(event).context }));
-  // There is no event if a partition has stopped because its events were deleted, or if a group was refused.
+  // `events` is empty if a partition has stopped because its events were deleted, or if the consumer cannot join.
   const { id, context } = items[0] ?? { id: '', context: undefined };
   const work = { kind: 'stream', name, id, group, attempt } as const;
   return isBatch ? { ...work, context: undefined, items } : { ...work, context };

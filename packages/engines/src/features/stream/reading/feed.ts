@@ -1,4 +1,7 @@
-/** The end of a stream, which all live readers of a process share. It makes requests only while one of them waits. */
+/**
+ * Reads the new events of a stream once for all live readers (`follow: true`) of a process. It makes requests only
+ * while a reader is waiting.
+ */
 import { WakeableWait } from '@quorate/env/async';
 import { offAbort, onAbort } from '@quorate/patterns/base';
 import {
@@ -15,7 +18,7 @@ import { withoutAsyncContext } from '../../../runtime/process/async-context.ts';
 import type { Log } from '../storage/log.ts';
 import { type Mark, Reader } from './reader.ts';
 
-/** How a live reader survives outages. */
+/** The retry options of a live reader, which keeps retrying during an outage until `signal` aborts. */
 export const throughOutages = (env: EngineEnv, signal: AbortSignal): RetryOptions => ({
   delayMs: backoff(env, { baseMs: 50, capMs: 1000, jitter: { kind: 'equal' } }),
   signals: [signal],
@@ -27,7 +30,7 @@ export class Feed<Tx> {
   readonly #ended = new AbortController();
   readonly #pause: WakeableWait;
   readonly #waiting = new Set<() => void>();
-  /** The latest events, for readers that are a little behind. They follow `#start`. */
+  /** The latest events, kept for readers that are a little behind. The first one comes directly after `#start`. */
   #events: StoredStreamEvent[] = [];
   #start: Mark;
   #length = 0;
@@ -53,7 +56,7 @@ export class Feed<Tx> {
     return this.#ended.signal.aborted;
   }
 
-  /** The position of the last event that it has read. */
+  /** The position of the last event that the feed has read. */
   get position(): number {
     return this.#start.position + this.#events.length;
   }
@@ -65,8 +68,9 @@ export class Feed<Tx> {
   }
 
   /**
-   * Waits for events after a mark. Returns undefined if the reader has to look by itself: it is too far behind, it has
-   * seen another event at its position, or the feed has failed. It then gets its own error, if there is one.
+   * Waits for the events after a reader's mark. Returns undefined if the reader must read from the store itself: it is
+   * too far behind, the feed has a different event at the mark's position, or the feed has ended. If the feed has
+   * failed, the reader's own request reports any lasting error.
    */
   async after({ position, id }: Mark, signal: AbortSignal): Promise<readonly StoredStreamEvent[] | undefined> {
     while (position >= this.position) {
@@ -114,7 +118,7 @@ export class Feed<Tx> {
     for (const resolve of [...this.#waiting]) resolve();
   }
 
-  /** Waits for a notification, or for the wait loop to find new events. */
+  /** Waits until the store sends a wake-up, or the shared poller (`WaitLoop`) detects a change in the stream. */
   async #woken(): Promise<void> {
     if (this.#isWoken) return;
     const { name, context } = this.#log;
@@ -131,7 +135,7 @@ export class Feed<Tx> {
     watch[Symbol.dispose]();
   }
 
-  /** Keeps a new page, and up to a page of the events before it. */
+  /** Adds a new page to `#events`, and drops the oldest events so that at most one page of earlier ones remains. */
   #keep(page: readonly StoredStreamEvent[]): void {
     if (page.length > 0) this.#workedAt = this.#log.context.env.clock.monotonic();
     let dropped = 0;

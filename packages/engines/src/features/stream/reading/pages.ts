@@ -8,8 +8,8 @@ import { Feed, throughOutages } from './feed.ts';
 import { Reader } from './reader.ts';
 
 /**
- * Iterates over the results of `convert`. Its `return()` ends a pending `next()`, whereas that of a plain generator
- * would wait for it, and so for the next event.
+ * Iterates over a stream's events, each passed through `convert`. Calling `return()` also ends a pending `next()`. A
+ * plain generator would wait for that `next()`, which may be waiting for a new event indefinitely.
  */
 export function readEvents<Tx, Event>(
   handle: Handle<Tx>,
@@ -63,7 +63,7 @@ async function* readPages<Tx>(
       const earlier = handle.feed;
       const fedThrough = earlier?.position ?? 0;
       await request(refresh);
-      // The shared feed still has events that a failover has lost, or that have been deleted.
+      // The shared feed is ahead of the store, so it holds events that were lost in a failover or deleted.
       if (fedThrough > reader.head) earlier!.end();
       while (reader.hasMore && !signal.aborted) yield await request(() => reader.next());
       if (!follow || signal.aborted) return;

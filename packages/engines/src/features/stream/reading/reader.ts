@@ -1,4 +1,4 @@
-/** Reads the events of all partitions, or of one key, by position. It never passes over an event silently. */
+/** Reads the events of all partitions, or of one key, by position. It throws if an event is missing. */
 import { STREAM_PAGE_MAX, type StoredStreamEvent } from '../../../ports/stream-store.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { type Log, trimmedError } from '../storage/log.ts';
@@ -40,7 +40,7 @@ export class Reader<Tx> {
     return this.#position < this.head;
   }
 
-  /** Learns of all events that have been committed. */
+  /** Updates `head` and the trimmed position from the store, so that all committed events can be read. */
   async refresh(): Promise<Snapshot> {
     const snapshot = await this.#log.loadLatest();
     this.head = snapshot.state.head;
@@ -50,9 +50,9 @@ export class Reader<Tx> {
   }
 
   /**
-   * Reads the id of the event at the reader's position, unless it knows it. Without the id, a reader that waits there
-   * would pass over the first events of a stream that is deleted and created again. A trimmed event gets an id that no
-   * event has.
+   * Makes sure that the mark has the id of the event at its position. A waiting reader needs the id to notice that the
+   * stream was deleted and created again. Otherwise it would skip the new stream's first events. If the event has been
+   * trimmed, the mark gets an empty id, which matches no event.
    */
   async anchor(): Promise<void> {
     const { position, id } = this.mark;
@@ -61,7 +61,7 @@ export class Reader<Tx> {
     this.#last = { position, id: event?.id ?? '' };
   }
 
-  /** Moves past events that follow `mark`, and returns those of its key. */
+  /** Advances the reader past `events`, which directly follow `mark`. Returns them, filtered by the key if set. */
   accept(events: readonly StoredStreamEvent[]): readonly StoredStreamEvent[] {
     const { position, id } = events.at(-1)!;
     this.#last = { position, id };
@@ -83,13 +83,14 @@ export class Reader<Tx> {
       return page.events.length === 0 ? [] : this.accept(page.events);
     }
     await this.refresh();
-    // A reader that has not started yet moves on to the new earliest event.
+    // The next event was missing. That is no error if `refresh` has moved the reader, which happens if it starts at the
+    // earliest event and has read none yet.
     if (this.#position !== after || !this.hasMore) return [];
     if (after < this.#trimmed) throw trimmedError(this.#log.name, `position ${after + 1}`, this.#trimmed + 1);
     throw this.#diverged(`has lost the events after position ${after}`);
   }
 
-  /** Returns undefined if the next event is missing. */
+  /** Reads the next page of events of all keys. Returns undefined if the event directly after `after` is missing. */
   async #nextOfAll(after: number): Promise<Page | undefined> {
     const found = await this.#log.read([{ after, limit: Math.min(STREAM_PAGE_MAX, this.head - after) }]);
     const events = consecutive(found, ({ position }) => position - after);
@@ -106,7 +107,7 @@ export class Reader<Tx> {
       (events.length === 0 && positions.length > 0)
     )
       return undefined;
-    // A key's positions have gaps, so only the header shows that some have been trimmed.
+    // The positions of one key are not consecutive, so a trimmed event leaves no visible gap. Check the header instead.
     const mayBeTrimmed = this.#last !== undefined && log.keepMs < Infinity;
     if (after < (mayBeTrimmed ? (await log.load()).header.value.trimmed : this.#trimmed)) return undefined;
     const isComplete = events.length === positions.length && positions.length < STREAM_PAGE_MAX;

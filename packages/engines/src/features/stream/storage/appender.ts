@@ -20,7 +20,10 @@ const ATTEMPTS_MAX = 3;
 /** Calls are merged up to this size, which every backend accepts in one request. */
 const MERGED_MAX_BYTES = 2 ** 20;
 const EVENT_OVERHEAD = 256;
-/** A shorter body may be escaped in a request, so it counts four times, like the rest of its event. */
+/**
+ * A body shorter than this may be escaped in the request, which makes it longer. `sizeOf` therefore counts four bytes
+ * for each of its characters, as it does for the key and the headers.
+ */
 const LARGE_BODY_LENGTH = 4096;
 
 const sizeOf = ({ key, body, headers, fingerprint = '' }: NewStreamEvent): number =>
@@ -33,7 +36,7 @@ export interface Call extends Pick<StreamAppend, 'expectedVersion'> {
 }
 
 interface QueuedCall extends Call {
-  /** The number of outages before the call was made. */
+  /** The value of `Appender.#outages` when the call was made. If that rises while the call waits, the call fails. */
   readonly outages: number;
 }
 
@@ -43,7 +46,7 @@ interface Request {
   readonly errors: Promise<ReadonlyMap<Call, unknown>>;
 }
 
-/** The fields of an append that come from the stream's options, and the call's own. */
+/** Builds the store's append request from a call and the stream's options. */
 export const appendOf = <Tx>(log: Log<Tx>, id: string, mayRepeat: boolean, call: Call): StreamAppend => ({
   id,
   mayRepeat,
@@ -53,7 +56,10 @@ export const appendOf = <Tx>(log: Log<Tx>, id: string, mayRepeat: boolean, call:
   events: call.events,
 });
 
-/** Returns the call to send again after a refusal, or throws the error for it. */
+/**
+ * Handles an append that the store has refused. If ids were in use, but their events count as repeats, it returns the
+ * call to send again. Otherwise it throws.
+ */
 export function afterRefusal<Tx>({ context, name: stream }: Log<Tx>, call: Call, refusal: StreamRefusal): Call {
   if (refusal.kind === 'used')
     return { ...call, events: asRepeats(context.values, call.events, refusal.used, eventSubject(stream)) };
@@ -68,7 +74,10 @@ export function afterRefusal<Tx>({ context, name: stream }: Log<Tx>, call: Call,
   throw new EngineError('refused', message, { reason: 'version-conflict', outcome });
 }
 
-/** Calls that waited behind a failed request fail too. Otherwise the line would grow for as long as an outage lasts. */
+/**
+ * The error for a call that was queued behind a request that failed in an outage. If queued calls were sent instead,
+ * they would pile up for as long as the outage lasts.
+ */
 const behindFailure = (cause: unknown): EngineError =>
   new EngineError('unavailable', `nothing was appended, because an earlier call has failed: ${reasonOf(cause)}`, {
     outcome: 'not-applied',
@@ -78,9 +87,9 @@ const behindFailure = (cause: unknown): EngineError =>
 const hasUnknownOutcome = (error: unknown): boolean => error instanceof EngineError && error.outcome === 'unknown';
 
 /**
- * Appends outside transactions, in the order of the calls. The calls that arrive during a request share the next one.
- * In a versioned stream a request can wait for a transaction, so each call has its own, and follows only those of its
- * keys.
+ * Sends the appends that are not in a transaction, in the order of the calls. The calls that arrive during a request
+ * share the next request. In a versioned stream, a request can block on a key that a transaction has locked. So there
+ * each call has its own request, and waits only for earlier calls with the same keys.
  */
 export class Appender<Tx> {
   readonly #log: Log<Tx>;
@@ -93,7 +102,7 @@ export class Appender<Tx> {
   #inFlight: Request | undefined;
   #producer: string | undefined;
   #count = 0;
-  /** The latest call that shares its request, and the latest of each key that does not. */
+  /** The latest call that shares a request. `#lastOfKey` has, by key, the latest call with a request of its own. */
   #lastMerged: Promise<void> | undefined;
   readonly #lastOfKey = new Map<string, Promise<unknown>>();
 
@@ -103,7 +112,8 @@ export class Appender<Tx> {
     this.#batcher = new Batcher({
       concurrentMax: 1,
       sizeMax: MERGED_MAX_BYTES,
-      // The callers of one request continue together. Otherwise the first of them would get the next request alone.
+      // The callers of one request resume together. Deferring lets their next calls share a request too. Otherwise the
+      // first of those calls would be sent alone.
       defer: nextMicrotask,
       send: (calls) => this.#send(calls),
     });
@@ -118,7 +128,7 @@ export class Appender<Tx> {
     return this.#lastMerged;
   }
 
-  /** Holds back later requests until `promise` resolves. It must not reject. */
+  /** Delays later requests until `promise` resolves. `promise` must not reject. */
   waitFor(promise: Promise<void>): void {
     this.#barrier = Promise.all([this.#barrier, promise]).then(() => {});
   }
@@ -140,7 +150,7 @@ export class Appender<Tx> {
     return done;
   }
 
-  /** Resolves when another request may be sent. */
+  /** Sends the calls in one request, and returns a promise for each. Resolves when the next request may be sent. */
   async #send(calls: readonly QueuedCall[]): Promise<Promise<undefined>[]> {
     if (this.#barrier !== undefined) await this.#barrier;
     const previous = this.#inFlight;
@@ -166,7 +176,11 @@ export class Appender<Tx> {
     return this.#inFlight;
   }
 
-  /** Sends the calls behind the request in flight. Unless the store accepts that, it sends them when that has ended. */
+  /**
+   * Writes the calls, and returns the errors of those that failed. If `previous` is in flight, they are first sent
+   * without waiting, on the condition that the store has applied `previous`. If that fails, they are sent again after
+   * `previous` has ended.
+   */
   async #writeAfter(
     previous: Request | undefined,
     calls: readonly QueuedCall[],
@@ -188,7 +202,7 @@ export class Appender<Tx> {
     return errors;
   }
 
-  /** Returns the errors of the calls that failed. */
+  /** Writes the calls in one request, and returns the errors of those that failed. */
   async #writeEach(calls: readonly Call[], id: string, mayBeStored: boolean): Promise<Map<Call, unknown>> {
     try {
       if (calls.length > 0) await this.#write(this.#merged(calls), id, mayBeStored);
@@ -200,7 +214,8 @@ export class Appender<Tx> {
       }
       const isRefused = error instanceof EngineError && !error.retryable && error.outcome === 'not-applied';
       if (calls.length === 1 || !isRefused) return new Map(calls.map((call) => [call, error]));
-      // An event that the server refuses must not fail the other calls. They are sent one by one, to keep their order.
+      // The server has refused the merged request, perhaps because of one event. Send each call separately and in
+      // order, so that only the faulty call fails.
       const errors: [Call, unknown][] = [];
       for (const call of calls) errors.push(...(await this.#writeEach([call], randomId(this.#log.context.env), false)));
       return new Map(errors);
@@ -230,7 +245,7 @@ export class Appender<Tx> {
         timeoutMs,
       );
     } finally {
-      // Also after a failure, because trimming makes room on a full server.
+      // The upkeep also runs after a failure, because the server may be full, and trimming frees space.
       void this.#upkeep.run();
     }
   }

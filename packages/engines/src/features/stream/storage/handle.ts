@@ -17,7 +17,10 @@ export interface Handle<Tx> {
 
 const REMEMBERED_MAX = 1000;
 
-/** Lets an application call `shared.stream()` for every request, and still merge its appends and keep their order. */
+/**
+ * Caches a handle for each stream and its options. So an application can call `shared.stream()` for every request, and
+ * its appends are still merged and kept in order.
+ */
 export class Handles<Tx> {
   readonly #context: Context<Tx>;
   readonly #handles = new LruMap<Handle<Tx>>(REMEMBERED_MAX);

@@ -3,11 +3,14 @@ import { Batcher, nextMicrotask } from '@quorate/env/async';
 import { STREAM_PAGE_MAX, type StreamStore } from '../../../ports/stream-store.ts';
 import { viewOf } from '../../../runtime/intercept.ts';
 
-/** The most streams that may use it concurrently. */
+/** The most streams that may use one `listingStore` concurrently. */
 export const LISTED_MAX = 100;
 /** The most sets of records in one request. Each can have a record for every partition. */
 const SETS_MAX = 500;
-/** Numbering takes a request for each stream that needs it, and these share the application's pool. */
+/**
+ * The most streams that are numbered concurrently. Each needs its own request, and so a connection from the
+ * application's pool.
+ */
 const SEQUENCERS_MAX = 4;
 
 /** Returns a view of `store` that merges concurrent loads, and concurrent reads without bodies. */

@@ -22,13 +22,16 @@ import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { hasRetention, PARTITIONS_DEFAULT, type StreamSettings } from '../options.ts';
 import { type Header, Snapshot, type Versioned, writeOf } from './records.ts';
 
-/** The most attempts of a conflicting change. With their pauses, they take about ten seconds. */
+/** The most attempts of `Log.change` if its writes keep conflicting. With the pauses, they take about ten seconds. */
 const CONFLICTS_MAX = 60;
-/** Groups that start together conflict over the header, and each attempt lets one of them in. These need no pause. */
+/**
+ * This many conflicts are retried without a pause. Groups that start together all write the header, and one of them
+ * succeeds in each attempt, so a few conflicts are normal.
+ */
 const CONFLICTS_WITHOUT_PAUSE = 10;
 const CONFLICT: unique symbol = Symbol('conflict');
 
-/** The name of a set of records, or some of them. */
+/** The records to load: the name of a whole set, or a selection of its slots. */
 export type Wanted = string | StreamSelection;
 
 const withHeader = (wanted: readonly Wanted[], known: Versioned<Header> | undefined): StreamSelection[] => [
@@ -52,7 +55,7 @@ export class Log<Tx> {
   readonly name: string;
   readonly store: StreamStore<Tx>;
   readonly settings: StreamSettings;
-  /** What the latest load has found, and when. */
+  /** Facts from the latest load. `#loadedAt` is its local time, and `#loadedAtMs` its time on the store's clock. */
   #last: Pick<Snapshot, 'header' | 'partitions' | 'isVersioned' | 'keepMs'> | undefined;
   #loadedAt = 0;
   #loadedAtMs = 0;
@@ -83,7 +86,10 @@ export class Log<Tx> {
     throw new EngineError('mismatch', message);
   }
 
-  /** As {@link StreamAppend.isVersioned} defines it. */
+  /**
+   * The value for {@link StreamAppend.isVersioned}: true if the option `versioned` is set, false if the stream was seen
+   * to be unversioned, and otherwise undefined.
+   */
   get isVersioned(): StreamAppend['isVersioned'] {
     if (this.settings.versioned) return true;
     return this.#last?.isVersioned === false ? false : undefined;
@@ -94,7 +100,7 @@ export class Log<Tx> {
     return this.#isOpen;
   }
 
-  /** Whether appends lock their keys. */
+  /** Whether an append locks the keys of its events, which it does in a versioned stream. */
   get locksKeys(): boolean {
     return this.settings.versioned === true || this.#last?.isVersioned === true;
   }
@@ -131,7 +137,10 @@ export class Log<Tx> {
     await this.configure(snapshot);
   }
 
-  /** Stores the retention that the application has set, once, if the stream exists. Returns whether it has changed. */
+  /**
+   * Stores the options `keepMs` and `keepMaxMs` in the header, unless the log is already open or the stream does not
+   * exist. Returns whether that has changed the header.
+   */
   async configure(snapshot: Snapshot): Promise<boolean> {
     if (this.#isOpen || !snapshot.exists) return false;
     if (snapshot.state.isVersioned && hasRetention(this.settings))
@@ -159,8 +168,9 @@ export class Log<Tx> {
   }
 
   /**
-   * Applies the numbering of a snapshot, and writes that were planned with it, in one round trip. If the store can, that
-   * also reads and loads. Without a new snapshot in the result, the stream has the planned offsets.
+   * Applies a snapshot's numbering and the writes that were planned from it, in one round trip. If the store supports
+   * it, that round trip also reads the claimed events and loads a new snapshot. If the result has no snapshot, the old
+   * one's `plannedOffsets` now apply.
    */
   async exchange(
     { header, state: { numbering } }: Snapshot,
@@ -221,7 +231,10 @@ export class Log<Tx> {
     return this.#latest.add(undefined);
   }
 
-  /** Like `loadLatest`. A user that may only read cannot number events, and sees those that others have numbered. */
+  /**
+   * Like `loadLatest`, but falls back to `load` if numbering is refused, as it is for a read-only database user. The
+   * snapshot then has only the events that other processes have numbered.
+   */
   inspect(): Promise<Snapshot> {
     return this.loadLatest().catch((error) => (isOutage(error) ? Promise.reject(error) : this.load()));
   }

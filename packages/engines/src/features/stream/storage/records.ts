@@ -6,8 +6,9 @@
  * - `renewals/<group>`, one slot per partition: a {@link ClaimRenewal}. The slot after these has a {@link Request}.
  * - `removed`, slot 0: a list of {@link Removal}. It outlasts the stream.
  *
- * Renewals stay out of the cursor, because at `repeatable read` a transaction cannot change a row that has changed
- * since its snapshot. They only delay a takeover. The fence is the cursor's version.
+ * A renewal is a separate record, because a handler's transaction writes the cursor. At `repeatable read`, that write
+ * would fail if a renewal had changed the cursor during the transaction. A renewal only delays the takeover of a claim.
+ * The cursor's version is what fences a batch.
  */
 import {
   STREAM_HEADER,
@@ -28,16 +29,22 @@ export const REMOVED = 'removed';
 export const cursorsOf = (group: string): string => `cursors/${group}`;
 export const renewalsOf = (group: string): string => `renewals/${group}`;
 
-/** Trimming, joining and seeking all change this one record, so a trim cannot overlook a group. */
+/**
+ * A stream's retention, trimmed position and groups. Trimming, joining and seeking all change this one record
+ * conditionally, so a trim cannot overlook a group that joins or seeks concurrently.
+ */
 export interface Header {
   readonly format: number;
   readonly keepMs?: number | undefined;
   readonly keepMaxMs?: number | undefined;
-  /** The default of format 1 for a missing `keepMs`. Only the stream's own producers and consumers apply it. */
+  /**
+   * The retention of a stream that was created in format 1 and has no `keepMs`. Only processes that append to this
+   * stream or consume it apply this value.
+   */
   readonly defaultKeepMs?: number | undefined;
-  /** The events up to this position count as deleted. The last of them may still exist. */
+  /** The events up to this position count as deleted. The store deletes them afterwards, so some may still exist. */
   readonly trimmed: number;
-  /** The time of the last deleted event. Missing if it was deleted in format 1. */
+  /** The time of the last trimmed event. Missing if that event was trimmed while the header had format 1. */
   readonly trimmedMs?: number | undefined;
   /** `trimmed` as an offset for each partition. */
   readonly floors: readonly number[];
@@ -48,21 +55,24 @@ export interface Group {
   readonly name: string;
   /** A random id, which each seek replaces. */
   readonly epoch: string;
-  /** The offset of each partition that has no cursor of this epoch. */
+  /** For each partition, the offset after which the group starts. It applies until a cursor of this epoch is stored. */
   readonly start: readonly number[];
-  /** The group's first epoch, once it has another. */
+  /** The group's permanent id, which is its first epoch. Missing until the epoch is first replaced. See `idOf`. */
   readonly id?: string | undefined;
   /** When the group got its `start`. Missing in format 1. */
   readonly sinceMs?: number | undefined;
-  /** Set if a seek has moved the group to this time while it was in the future. The group passes over older events. */
+  /** Set if the group was started or moved at a time that was still in the future. The group skips older events. */
   readonly notBeforeMs?: number | undefined;
   readonly isPaused?: true | undefined;
   readonly owner?: StreamGroupOwner | undefined;
-  /** For a group that wakes runs: `skip()` has passed over events up to this position. */
+  /**
+   * Only for a group that serves `wf.waitFor()`: the stream's head at the last `skip()`. Waiting runs may not have been
+   * notified of events up to this position.
+   */
   readonly skipped?: number | undefined;
 }
 
-/** Tells a group from an earlier or later one of the same name. */
+/** Returns an id that stays the same across seeks, and differs from that of a removed group with the same name. */
 export const idOf = ({ id, epoch }: Group): string => id ?? epoch;
 
 /** A group that was removed on purpose. If a group is missing without such a record, the backend has lost it. */
@@ -76,7 +86,10 @@ export interface Cursor {
   readonly epoch: string;
   /** The group has handled the partition's events up to this one. */
   readonly offset: number;
-  /** `renewedAs` is the version that its renewals name, if a seek has since replaced the cursor. */
+  /**
+   * The claim of the consumer that holds the partition. A renewal names the version of the claimed cursor. If a seek or
+   * skip has since rewritten the cursor, `renewedAs` keeps that version.
+   */
   readonly claim?: { readonly consumer: string; readonly untilMs: number; readonly renewedAs?: number } | undefined;
   /** When the partition was last claimed. */
   readonly servedAtMs?: number | undefined;
@@ -86,7 +99,7 @@ export interface Cursor {
   readonly retryAtMs?: number | undefined;
   /** Events up to this offset are delivered one at a time, to find the one that has crashed its consumer. */
   readonly singleThrough?: number | undefined;
-  /** The most events in the next batch. Failures halve it, to find their cause, and each success doubles it. */
+  /** The most events in the next batch. A failure halves it, to find the failing event. Each success doubles it. */
   readonly sizeMax?: number | undefined;
   readonly isStopped?: true | undefined;
   /** The last error. Its details are dropped when `offset` moves. */
@@ -115,13 +128,13 @@ export function unpackFailure(values: Values, stored: Failure): Failure {
   return { message: values.inspectText(message), atMs, details: details && readableError(details) };
 }
 
-/** Extends the claim of the cursor that has this version. */
+/** Extends a claim until `untilMs`. It counts only for the cursor that was claimed with `version`. */
 export interface ClaimRenewal {
   readonly version: number;
   readonly untilMs: number;
 }
 
-/** A consumer that holds only `held` partitions asks the others to leave it one. */
+/** A request by a consumer that holds only `held` partitions: a busier consumer should leave one partition to it. */
 export interface Request {
   readonly consumer: string;
   readonly held: number;
@@ -161,7 +174,7 @@ export class Snapshot {
     };
   }
 
-  /** 0 if the stream does not exist. */
+  /** The number of partitions, or 0 if the stream does not exist. */
   get partitions(): number {
     return this.state.offsets.length;
   }
@@ -175,12 +188,12 @@ export class Snapshot {
     return this.partitions > 0;
   }
 
-  /** The age from which the stream's own producers and consumers can delete events. */
+  /** The age from which events can be deleted by a process that appends to this stream or consumes it. */
   get keepMs(): number {
     return this.#retention(this.header.value.keepMs ?? this.header.value.defaultKeepMs);
   }
 
-  /** Like `keepMs`, but without the default of format 1. Callers other than producers and consumers use it. */
+  /** Like `keepMs`, but ignores `Header.defaultKeepMs`. Processes that neither append nor consume trim with this. */
   get chosenKeepMs(): number {
     return this.#retention(this.header.value.keepMs);
   }
@@ -190,7 +203,7 @@ export class Snapshot {
     return this.state.isVersioned || !hasRetention({ keepMs, keepMaxMs }) ? Infinity : Math.min(keepMs, keepMaxMs);
   }
 
-  /** Undefined until its first event has decided that. */
+  /** Whether the stream is versioned. Undefined until its first event, which decides that. */
   get isVersioned(): boolean | undefined {
     return this.state.isVersioned || (this.state.head === 0 ? undefined : false);
   }
@@ -204,7 +217,9 @@ export class Snapshot {
     return this.header.value.groups.find((group) => group.name === name);
   }
 
-  /** The cursor of a partition, of whatever epoch. A claim has the deadline of its latest renewal. */
+  /**
+   * Returns a partition's stored cursor, even if its epoch is outdated. Its claim gets the latest renewal's deadline.
+   */
   storedCursor(group: string, partition: number): Versioned<Cursor | undefined> {
     const stored = this.record<Cursor>(cursorsOf(group), partition);
     const claim = stored.value?.claim;
@@ -218,15 +233,15 @@ export class Snapshot {
     return group.start.map((_, partition) => inEpoch(group, this.storedCursor(group.name, partition)));
   }
 
-  /** Whether the hard limit has deleted events that a cursor has not passed. */
+  /** Whether `keepMaxMs` has deleted events that the cursor has not passed. */
   isBehind({ slot, value }: Versioned<Cursor>): boolean {
     return value.offset < this.header.value.floors[slot]!;
   }
 }
 
 /**
- * Replaces a cursor from before a seek. Its claim stays, so that the replay starts only when the old batch has ended or
- * its consumer is gone.
+ * Returns the cursor that applies in the group's current epoch. A missing cursor, or one from before a seek, is
+ * replaced by the group's start. Its claim is kept, so that the replay waits until the old batch has ended or expired.
  */
 export function inEpoch({ epoch, start }: Group, stored: Versioned<Cursor | undefined>): Versioned<Cursor> {
   if (stored.value?.epoch === epoch) return stored as Versioned<Cursor>;
@@ -243,13 +258,16 @@ function fromFormat1(stream: string, header: Header): Header {
   return { ...header, format: FORMAT, defaultKeepMs: 7 * 86_400_000 };
 }
 
-/** Replaces a record unless it has changed. Versions are random, because a failover or a deletion resets a counter. */
+/**
+ * Builds a write that replaces a record unless it has changed since it was read. The new version is random, because a
+ * counter would repeat its values after a failover or a deletion.
+ */
 export function writeOf<T>(env: EngineEnv, { set, slot, version }: Versioned<T>, value: T | undefined): StreamWrite {
   const next = 1 + Math.floor(env.random.stream('engine attempts').float() * 2 ** 44);
   return { set, slot, expected: version, version: next, value: value === undefined ? undefined : asciiJson(value) };
 }
 
-/** Ends a cursor's claim after the events up to `offset`. Progress resets what was counted against the next event. */
+/** Returns the cursor at `offset`, without its claim. If the offset has moved, the failures and crashes are reset. */
 export function movedTo(cursor: Cursor, offset: number): Cursor {
   if (offset === cursor.offset) return { ...cursor, claim: undefined };
   const { epoch, servedAtMs, singleThrough = 0, sizeMax = STREAM_PAGE_MAX, error } = cursor;

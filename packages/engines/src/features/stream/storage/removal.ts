@@ -7,12 +7,15 @@ import { deadLettersOf, Log } from './log.ts';
 import { cursorsOf, type Group, idOf, REMOVED, type Removal, renewalsOf, type Snapshot, writeOf } from './records.ts';
 import { oldestOf, trimWhile } from './retention.ts';
 
-/** A consumer that has been unreachable for longer than this takes its removed group for a lost one. */
+/**
+ * How long the removal of a group is recorded. A consumer that reconnects later than this assumes that a failover has
+ * lost its group, and creates it again.
+ */
 const REMEMBERED_MS = 7 * 86_400_000;
 const REMEMBERED_MAX = 300;
 /**
- * After this many attempts, a deletion leaves the events of producers that keep appending, or fails if they have
- * versions.
+ * The most attempts to delete a stream to which producers keep appending. After that, `deleteStream` leaves the new
+ * events, and throws if the stream is versioned.
  */
 const DELETIONS_MAX = 5;
 
@@ -33,9 +36,10 @@ export async function deleteStream<Tx>(log: Log<Tx>): Promise<boolean> {
   for (let attempt = 0; attempt < DELETIONS_MAX; attempt++) {
     const wasVersioned = latest.state.isVersioned;
     const isRemoved = await deleteThrough(log, latest.state.head);
-    // This also tells the log that the next append has to create the stream.
+    // If the stream is gone, this load also resets `log.isOpen`, so that the next append creates the stream again.
     latest = await log.loadLatest();
-    // An append that was in flight may have continued the versions of a key, which would now lack its first events.
+    // In a versioned stream, a concurrent append may have stored a later version of a key whose first events are now
+    // deleted. So if the stream exists again, it is deleted again.
     if (isRemoved && !(wasVersioned && latest.state.isVersioned)) return existed;
   }
   if (!latest.state.isVersioned) return existed;
@@ -44,8 +48,8 @@ export async function deleteStream<Tx>(log: Log<Tx>): Promise<boolean> {
 }
 
 /**
- * Deletes the events up to a position that were appended by a time, and returns their number. The time tells them from
- * those of a later stream with the same name. It deletes nothing while the stream has a group.
+ * Deletes the events up to `seen.position` that were appended by `seen.untilMs`, and returns their number. The time
+ * limit protects the events of a later stream with the same name. Deletes nothing while the stream has a group.
  */
 export async function deleteSeenEvents(
   context: Context<unknown>,
@@ -68,7 +72,7 @@ export async function deleteSeenEvents(
   return Math.max(0, snapshot.header.value.trimmed - before);
 }
 
-/** Deletes the groups, and the events up to a position. Returns whether that was all, so that the stream is gone. */
+/** Deletes all groups, and the events up to `head`. If no event is left, it removes the stream and returns true. */
 async function deleteThrough<Tx>(log: Log<Tx>, head: number): Promise<boolean> {
   await unlist(log, () => true);
   let snapshot = await log.load([REMOVED]);
@@ -83,7 +87,8 @@ async function deleteThrough<Tx>(log: Log<Tx>, head: number): Promise<boolean> {
 }
 
 /**
- * Takes groups out of the header. They are recorded as removed first, so that their consumers do not create them again.
+ * Removes the matching groups from the header, and returns whether there were any. The removals are recorded first, so
+ * that the groups' consumers do not create them again.
  */
 async function unlist<Tx>(log: Log<Tx>, isRemoved: (group: Group) => boolean): Promise<boolean> {
   let existed = false;
@@ -111,7 +116,10 @@ async function deleteRemains<Tx>(log: Log<Tx>, name: string): Promise<void> {
     await deleteStream(new Log(log.context, deadLettersOf(log.name, name), { timeoutMs: log.settings.timeoutMs }));
 }
 
-/** Forgets the groups that were removed long ago. A handler that was still running may have left a dead letter. */
+/**
+ * Deletes the records of removals that are older than `REMEMBERED_MS`. It first deletes those groups' remains again,
+ * because a handler that was running during the removal may have added a dead letter.
+ */
 export async function forgetRemovals<Tx>(log: Log<Tx>, snapshot: Snapshot): Promise<void> {
   const isOld = ({ atMs }: Removal): boolean => atMs + REMEMBERED_MS <= snapshot.state.nowMs;
   const old = removalsOf(snapshot).filter(isOld);

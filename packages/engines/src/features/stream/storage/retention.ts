@@ -1,12 +1,21 @@
-/** Deletes events from the start of a stream. The header is changed first, so that a concurrent seek conflicts. */
+/**
+ * Deletes events from the start of a stream. The header's trimmed position is written first, so that a concurrent seek
+ * to those events conflicts with the trim.
+ */
 import { STREAM_PAGE_MAX, type StoredStreamEvent } from '../../../ports/stream-store.ts';
 import type { Log } from './log.ts';
 import { cursorsOf, type Snapshot, writeOf } from './records.ts';
 
-/** Other processes move groups, so a stream that waits for one is looked at again after this time. */
+/**
+ * If a group has not yet read an expired event, trimming is tried again after this time. The group may advance in
+ * another process, which this one would not notice.
+ */
 const BLOCKED_MS = 3_600_000;
 
-/** Trims one page. Returns the milliseconds until the next call can trim more, or `Infinity` if it needs new events. */
+/**
+ * Trims up to one page of expired events. Returns the milliseconds until more may expire, or `Infinity` if the stream
+ * is empty or keeps its events forever.
+ */
 export async function trimPage<Tx>(log: Log<Tx>, snapshot: Snapshot, keepMs: number): Promise<number> {
   const { groups, keepMaxMs = Infinity } = snapshot.header.value;
   if (keepMs === Infinity) return Infinity;
@@ -25,7 +34,10 @@ export async function trimPage<Tx>(log: Log<Tx>, snapshot: Snapshot, keepMs: num
   return 0;
 }
 
-/** Returns the first event that is kept. It also completes the trim of a process that crashed after the header. */
+/**
+ * Returns the oldest event that has not been trimmed. If a process has crashed between writing the trimmed position and
+ * deleting the events, this function deletes them.
+ */
 export async function oldestOf<Tx>(log: Log<Tx>, { header, state }: Snapshot): Promise<StoredStreamEvent | undefined> {
   const { trimmed } = header.value;
   if (state.head === 0) return undefined;
@@ -34,7 +46,10 @@ export async function oldestOf<Tx>(log: Log<Tx>, { header, state }: Snapshot): P
   return ends.find(({ position }) => position > trimmed);
 }
 
-/** Deletes up to a page of events, unless the header has changed. Call `oldestOf` with the same snapshot first. */
+/**
+ * Deletes up to a page of the oldest events while `isExpired` holds, unless the header has changed since the snapshot.
+ * Call `oldestOf` with the same snapshot first, to complete any interrupted trim.
+ */
 export async function trimWhile<Tx>(
   log: Log<Tx>,
   { header }: Snapshot,

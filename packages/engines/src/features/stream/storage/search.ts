@@ -4,17 +4,20 @@ import { rangesOf, type StoredStreamEvent, type StreamKeySearch } from '../../..
 import type { Log } from './log.ts';
 import type { Snapshot } from './records.ts';
 
-/** The events that one request looks at. */
+/** About how many events one request of `lastBefore` samples, over all its intervals. */
 const PROBES = 256;
 
-/** The number that is sought is from `low` to `high`. */
+/** The bounds of a search, both inclusive. They are offsets if `partition` is set, and otherwise positions. */
 interface Interval {
   readonly partition: number | undefined;
   low: number;
   high: number;
 }
 
-/** Returns the last number in each interval whose event `isBefore`. All intervals are narrowed in the same requests. */
+/**
+ * Returns, for each interval, the last position or offset whose event satisfies `isBefore`. It works like a binary
+ * search with many samples per step. All intervals share the requests.
+ */
 async function lastBefore<Tx>(
   log: Log<Tx>,
   intervals: readonly Interval[],
@@ -31,7 +34,7 @@ async function lastBefore<Tx>(
     });
     for (const [index, event] of (await log.peek(probes)).entries()) {
       const { interval, after } = probes[index]!;
-      // An event that has just been trimmed is older than all others.
+      // A missing event has just been trimmed, so it is older than all events that remain.
       if (event === undefined || isBefore(event)) interval.low = Math.max(interval.low, after + 1);
       else interval.high = Math.min(interval.high, after);
     }
@@ -55,11 +58,11 @@ export function offsetsAt<Tx>(log: Log<Tx>, { header, state }: Snapshot, positio
   return lastBefore(log, intervals, (event) => event.position <= position);
 }
 
-/** Returns positions that include those of the key's next events. */
+/** Returns the positions of a key's next events. The result may include events of other keys with the same hash. */
 export function positionsOfKey<Tx>(log: Log<Tx>, search: Omit<StreamKeySearch, 'hash'>): Promise<readonly number[]> {
   return log.request((store) => store.find(log.name, { ...search, hash: kafkaHash(search.key) }));
 }
 
-/** Returns the events at the first of these positions, up to about 1 MiB. */
+/** Reads the events at these positions, in order. It stops at about 1 MiB, so the last ones may be left out. */
 export const eventsAt = <Tx>(log: Log<Tx>, positions: readonly number[]): Promise<readonly StoredStreamEvent[]> =>
   log.read(rangesOf(positions.map((number) => ({ number }))));

@@ -16,12 +16,12 @@ import { forgetRemovals } from './removal.ts';
 import { trimPage } from './retention.ts';
 
 const MINUTE_MS = 60_000;
-/** The reminders that other processes have stored are found after this time at the latest. */
+/** The longest time between two sweeps. It bounds how late this process finds the reminders of other processes. */
 const IDLE_MS = 3_600_000;
-/** Processes start up to this much apart, so that the first usually does the work alone. */
+/** The longest random delay of a sweep. It spreads the processes out, so that the first usually does all the work. */
 const JITTER_MS = 10_000;
 
-/** Reminders are at whole minutes, so that those of several processes coincide. */
+/** Returns the time for a reminder, rounded up to a whole minute so that several processes store the same one. */
 export const reminderAt = (nowMs: number, inMs: number): number =>
   Math.ceil((nowMs + Math.max(1, inMs)) / MINUTE_MS) * MINUTE_MS;
 
@@ -47,13 +47,16 @@ export async function maintain<Tx>(log: Log<Tx>, isInUse: boolean): Promise<numb
   return log.keepMs === Infinity ? Infinity : 0;
 }
 
-/** The health monitor reports outages. */
+/** Warns that `maintain` has failed. Outages are left out, because the health monitor reports them. */
 export function warnOfMaintenance<Tx>({ context, name }: Log<Tx>, error: unknown): void {
   if (isOutage(error)) return;
   context.warnings.once('QUORATE_STREAM', `the maintenance of stream ${name} has failed: ${reasonOf(error)}`);
 }
 
-/** A request from a timer could become part of a transaction that the application has begun on that connection. */
+/**
+ * Whether the backend has a single SQL connection. Sweeps then use no timer, because their requests could become part
+ * of a transaction that the application has begun on that connection.
+ */
 const hasOneConnection = <Tx>({ backend }: Context<Tx>): boolean =>
   backend.transactions !== undefined &&
   backend.meters?.pool !== undefined &&
@@ -73,7 +76,8 @@ export class Sweeper<Tx> {
   }
 
   /**
-   * The first call sweeps immediately, because the process may not run for long. Later ones do if a sweep is overdue.
+   * Makes sure that sweeps are scheduled. The first call sweeps immediately, because the process may not run for long.
+   * A later call sweeps only if the scheduled sweep is overdue.
    */
   start(): void {
     if (this.#isStarted && this.#context.env.clock.monotonic() < this.#timerAt + JITTER_MS) return this.expect(IDLE_MS);
@@ -82,7 +86,7 @@ export class Sweeper<Tx> {
     this.#sweep();
   }
 
-  /** Sweeps after this time or an hour, unless it does so earlier. */
+  /** Schedules a sweep in `inMs`, or in an hour if that is sooner. An earlier scheduled sweep stays. */
   expect(inMs: number): void {
     const { env, shutdown } = this.#context;
     const at = env.clock.monotonic() + Math.min(inMs, IDLE_MS);
@@ -105,13 +109,13 @@ export class Sweeper<Tx> {
     const sweep = async (): Promise<void> => {
       const nextInMs = await this.#handleDue().catch((error: unknown) => (isOutage(error) ? MINUTE_MS : IDLE_MS));
       this.#isSweeping = false;
-      // An in-process backend needs no polling, because each call that stores a reminder also sets the timer.
+      // With an in-process backend, no other process stores reminders, so the hourly sweep is unnecessary.
       if (nextInMs < Infinity || context.backend.isInProcess !== true) this.expect(nextInMs);
     };
     void context.state(PendingWrites).track(withoutAsyncContext(sweep));
   }
 
-  /** Returns the milliseconds until the next reminder. */
+  /** Handles all due reminders, and returns the milliseconds until the next one. */
   async #handleDue(): Promise<number> {
     const { env, shutdown } = this.#context;
     const store = streamStoreOf(this.#context);
@@ -121,7 +125,7 @@ export class Sweeper<Tx> {
       );
       const due = earliest.filter(({ atMs }) => atMs <= nowMs);
       if (due.length === 0) return (earliest[0]?.atMs ?? Infinity) - nowMs;
-      // Processes that sweep together start at different streams, and list them again before they meet.
+      // Start at a random reminder, and list them again after 20. Concurrent sweeps then rarely handle the same stream.
       const from = env.random.stream('engine sweeps').below(due.length);
       for (const reminder of due.slice(from, from + 20))
         if (shutdown.phase === 'open') await this.#handle(reminder, nowMs);
@@ -129,7 +133,10 @@ export class Sweeper<Tx> {
     return Infinity;
   }
 
-  /** The next reminder is stored before this one is deleted, so a crash loses neither. */
+  /**
+   * Maintains the stream of a due reminder. Its next reminder is stored before the due one is deleted, so that a crash
+   * cannot leave the stream without a reminder.
+   */
   async #handle({ stream, atMs }: StreamReminder, nowMs: number): Promise<void> {
     const log = new Log(this.#context, stream, { timeoutMs: REQUEST_TIMEOUT_MS });
     const nextAtMs = await maintain(log, false).then(

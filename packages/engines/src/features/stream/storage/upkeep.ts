@@ -6,15 +6,18 @@ import { maintain, reminderAt, Sweeper, warnOfMaintenance } from './sweeper.ts';
 
 /** The least time between two runs of the upkeep. */
 const INTERVAL_MS = 10_000;
-/** A reminder that is closer than this may be handled before an append has committed. */
+/**
+ * A reminder that is due within this time does not cover a new append, because a sweep may handle it before the append
+ * has committed.
+ */
 const MARGIN_MS = 30_000;
 
 export class Upkeep<Tx> {
-  /** When a consumer should call `run` again, because a call came too early. */
+  /** When a consumer should call `run` next: initially, and after a call that came too early or has failed. */
   dueAt: number = Number.NEGATIVE_INFINITY;
   readonly #log: Log<Tx>;
   #notBefore = Number.NEGATIVE_INFINITY;
-  /** The time of the latest reminder that this has stored, on the store's clock. */
+  /** The due time of the reminder that this object stored last, on the store's clock. */
   #remindedAtMs = Number.NEGATIVE_INFINITY;
   #opening: Promise<void> | undefined;
 
@@ -26,14 +29,17 @@ export class Upkeep<Tx> {
     return this.#log.keepMs < Infinity && this.#remindedAtMs < this.#log.nowMs + MARGIN_MS;
   }
 
-  /** Creates the stream, and makes sure that events which are appended now expire even if this process ends. */
+  /** Creates the stream if necessary, and stores a reminder so that the new events expire even if this process ends. */
   async beforeAppend(): Promise<void> {
     const log = this.#log;
     await log.open();
     if (this.#lacksReminder) await this.#remindIn(log.keepMs);
   }
 
-  /** Does the same in the background for an append in a transaction, which must not wait for another connection. */
+  /**
+   * Does the work of `beforeAppend` and `run` in the background, after an append in a transaction. That append holds a
+   * connection, so waiting for a second one could deadlock the pool.
+   */
   afterAppendWithin(): void {
     const log = this.#log;
     if (log.isOpen && !this.#lacksReminder) return void this.run();
@@ -45,18 +51,24 @@ export class Upkeep<Tx> {
     this.#opening ??= log.context.state(PendingWrites).track(withoutAsyncContext(open));
   }
 
-  /** A removed group leaves a reminder, and may have held events back. */
+  /**
+   * Call it after removing a group or the stream. It schedules a sweep for the reminder that the removal has stored,
+   * and trims the events that were kept only for the removed group.
+   */
   afterRemoval(): void {
     this.#log.context.state(Sweeper<Tx>).expect(Number.POSITIVE_INFINITY);
     void this.run({ isInUse: false });
   }
 
-  /** Resolves when nothing that was started earlier can create the stream. */
+  /** Waits for the background work of `afterAppendWithin`, which could create the stream again after a deletion. */
   async settled(): Promise<void> {
     await this.#opening;
   }
 
-  /** Starts a run, unless one is in progress or has just ended. Returns a promise that never rejects if it does. */
+  /**
+   * Starts numbering and trimming, and returns a promise for the end, which never rejects. Returns undefined instead if
+   * a run is in progress or has ended within `INTERVAL_MS`.
+   */
   run({ isInUse = true }: { readonly isInUse?: boolean } = {}): Promise<void> | undefined {
     const { context } = this.#log;
     if (context.env.clock.monotonic() < this.#notBefore) {
@@ -86,7 +98,7 @@ export class Upkeep<Tx> {
   async #remindIn(ms: number): Promise<void> {
     const log = this.#log;
     const atMs = reminderAt(log.nowMs, ms);
-    // An earlier reminder is enough, because the process that handles it stores the next.
+    // A stored reminder that is due earlier is enough, because the process that handles it stores the next one.
     if (this.#remindedAtMs <= atMs && this.#remindedAtMs >= log.nowMs + MARGIN_MS) return;
     await log.request((store) => store.remind(log.name, atMs));
     this.#remindedAtMs = atMs;

@@ -1,7 +1,7 @@
 /**
- * Decides whether retention may have deleted an event that a call needs. The stream does not know the keys of what it
- * has deleted. But a registered wait is told of each event of its key before that can happen, so one that has been told
- * of none has lost none.
+ * Decides whether retention may have deleted an event that a `waitFor` needs. A stream does not record the keys of
+ * deleted events. But a registered wait gets a notice for each event of its key before retention can delete it. So if
+ * the wait has no notice of a deleted position, it has lost nothing.
  */
 import { kafkaHash } from '@quorate/patterns/partitioning';
 import type { Snapshot } from '../../stream/storage/records.ts';
@@ -9,28 +9,31 @@ import type { Origin } from '../storage/format.ts';
 import type { Wait } from './marks.ts';
 import type { Topic } from './topic.ts';
 
-/** The last position whose deletion does not matter. */
+/**
+ * Returns the position up to which the topic needs no events: they were examined, their loss was accepted, or they came
+ * before the run.
+ */
 function dispensable({ examined, accepted }: Topic, { event }: Origin, stream: string): number {
   return Math.max(examined, accepted, event?.stream === stream ? event.position : 0);
 }
 
-/** Whether events have been deleted that the calls of a topic have not looked at. They may be of other keys. */
+/** Whether retention has deleted events that a topic's calls have not examined. Those events may have had any key. */
 export function hasGap({ header }: Snapshot, stream: string, origin: Origin, topic: Topic): boolean {
   const { trimmed, trimmedMs = Number.POSITIVE_INFINITY } = header.value;
   return trimmed > dispensable(topic, origin, stream) && trimmedMs >= origin.atMs;
 }
 
-/** Whether an event has been deleted that a call has got before a redrive, and should get again. */
+/** Whether retention has deleted an event that a call took before a redrive, and that must be delivered again. */
 export function lacksRewound({ header }: Snapshot, { everTaken, taken, accepted }: Topic): boolean {
   if (everTaken.size === taken.size) return false;
   return everTaken.values().some((each) => !taken.has(each) && each > accepted && each <= header.value.trimmed);
 }
 
 /**
- * Whether the gap is known to have no event of the key.
+ * Whether the deleted, unexamined events (see `hasGap`) certainly had other keys than the wait's.
  *
- * @param snapshot Has the cursors of the group.
- * @param announced The positions that the wait has been told of, read after the snapshot.
+ * @param snapshot A snapshot that includes the cursors of the group `groupName`, which sends the notices.
+ * @param announced The positions in the wait's notices. They must have been read after the snapshot.
  */
 export function isGapHarmless(
   snapshot: Snapshot,

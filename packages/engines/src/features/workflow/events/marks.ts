@@ -1,4 +1,7 @@
-/** What the journal and the inbox of a run say about its events: which it has taken, and how far it has searched. */
+/**
+ * Derives the state of a run's `waitFor` calls from its journal and inbox: which events they have taken, and how far
+ * they have searched.
+ */
 import {
   type WorkflowCallId,
   type WorkflowEventSource,
@@ -10,32 +13,32 @@ import type { Entry, Message, Note, Origin, RememberedEvents, RunData, SearchNot
 import type { Scan } from './scan.ts';
 import { Topic } from './topic.ts';
 
-/** This many topics are remembered across restarts. */
+/** The most topics whose taken events are remembered across restarts of a run. */
 const TOPICS_MAX = 500;
 /**
- * An event that calls have passed over stays available after a restart, until they have got this many later ones.
- * Without a limit, each generation would read the history of the key again.
+ * The most taken positions of one topic that a restart remembers. Beyond that, the topic's floor rises, and older
+ * events that no call has matched are no longer offered. Otherwise each generation would read them all again.
  */
 const TAKEN_MAX = 100;
 /** Like `TAKEN_MAX`, for all topics together. The topics that were used last take precedence. */
 const ALL_TAKEN_MAX = 2000;
 const OUTCOMES: readonly string[] = ['done', 'failed', 'abandoned'];
 
-/** A call that has begun to wait. */
+/** A `waitFor` call that has begun to wait. */
 export interface Wait extends WorkflowEventSource {
-  /** A unique id of the wait, which no other has, even after a restart or a redrive. */
+  /** The id of the wait. The same call gets a new id after a restart or a redrive. */
   readonly id: string;
   readonly topic: Topic;
-  /** Set once the wait is known to be registered. */
+  /** Which events the wait gets notices for. Set once the journal has recorded that the wait is registered. */
   coverage: SearchNote['coverage'];
 }
 
-/** What a worker has found out about a run. It stays in memory while the run is suspended. */
+/** The progress of a worker's searches for one run's events. It stays in memory while the run is suspended. */
 export interface SearchState {
   origin: Origin | undefined;
   /** The scan of each `waitFor`, by the key of the call. */
   readonly scans: Map<string, Scan>;
-  /** The revisions of the registrations, by the id of the wait. */
+  /** The revision of each wait's record in the registry (registry.ts), by the id of the wait. */
   readonly revisions: Map<string, bigint>;
 }
 
@@ -45,14 +48,17 @@ export class EventMarks {
   notices = 0;
   /** The waits that have ended, and may still be registered. */
   readonly ended: Wait[] = [];
-  /** The topics that restarts have forgotten took their last event no later than this. */
+  /** Set if restarts have dropped topics beyond `TOPICS_MAX`: the last time at which any of them took an event. */
   readonly forgottenMs: number | undefined;
   readonly #data: Pick<RunData, 'token' | 'restart'>;
   /** The topics by their digests, from the least to the most recently used. */
   readonly #topics = new Map<string, Topic>();
   /** The waits that have not ended, by the key of the call. */
   readonly #open = new Map<string, Wait>();
-  /** The positions that each wait has been told of, by its id. The inbox may be read before the journal. */
+  /**
+   * The positions in each wait's notices, by the id of the wait. They are not stored in the `Wait`, because a notice
+   * may be read before the journal entry that creates its wait.
+   */
   readonly #announced = new Map<string, number[]>();
   /** The event that each call has taken, by the key of the call. */
   readonly #takers = new Map<string, { readonly topic: Topic; readonly position: number }>();
@@ -86,12 +92,15 @@ export class EventMarks {
     return topic;
   }
 
-  /** Returns the positions that a wait has been told of. */
+  /** Returns the positions of the events for which a wait has had notices. */
   announcedTo({ id }: Wait): readonly number[] {
     return this.#announced.get(id) ?? [];
   }
 
-  /** Returns whether a record of the inbox has notices. These do not count towards the limits of the run. */
+  /**
+   * Collects the notices among the messages of an inbox record, and returns whether there were any. Notices do not
+   * count towards the run's limits.
+   */
   addNotices(messages: readonly Message[]): boolean {
     const notices = messages.filter((message) => message.kind === 'events');
     for (const { wait, positions } of notices) {
@@ -103,7 +112,7 @@ export class EventMarks {
     return notices.length > 0;
   }
 
-  /** Call this for each item of the stored journal. */
+  /** Tracks which waits are open. Call it for each item of the stored journal, even those that a redrive replaces. */
   addItem(item: Entry | Note): void {
     if (item.kind === 'searched') this.#addNote(item);
     else if (item.kind === 'redriven') {
@@ -120,7 +129,7 @@ export class EventMarks {
     }
   }
 
-  /** Call this for each entry that the function sees. */
+  /** Tracks which events have been taken. Call it for each entry that is delivered to the workflow function. */
   addEntry(entry: Entry): void {
     if (entry.kind === 'untaken') this.#giveBack(entry.waitFor);
     if (!('call' in entry) || entry.event?.position === undefined) return;
@@ -133,9 +142,10 @@ export class EventMarks {
   }
 
   /**
-   * Returns what the next generation needs to know, as it is stored.
+   * Returns the state of the topics for the payload of the run's next generation.
    *
-   * @param sinceMs Its origin, if it has a new one. It cannot get the events from before that anyway.
+   * @param sinceMs The origin of the next generation, if it has a new one. Topics whose last event was taken before
+   * then are left out, because no event from before the origin is delivered.
    */
   remembered(sinceMs: number = 0): RememberedEvents | undefined {
     const all = [...this.#topics].filter(([, { takenAtMs }]) => takenAtMs >= sinceMs);
@@ -145,8 +155,8 @@ export class EventMarks {
       .reduce((max, [, { takenAtMs }]) => Math.max(max, takenAtMs), this.forgottenMs ?? 0);
     let room = ALL_TAKEN_MAX;
     const topics = all.toReversed().map(([digest, topic]): RememberedEvents['topics'][number] => {
-      // If restarts have forgotten topics, this one may be among them, and may have got the events that it has now
-      // passed over.
+      // If restarts have dropped topics, this topic may be one of them, and an earlier generation may have taken the
+      // events that are untaken now. So no positions are listed, and the floor rises to the last taken event.
       const isComplete = this.forgottenMs === undefined || topic.inherited !== undefined;
       const taken = [...topic.taken].filter((position) => position > topic.floor).sort((a, b) => a - b);
       const dropped = taken.splice(0, taken.length - (isComplete ? Math.min(TAKEN_MAX, room, taken.length) : 0));

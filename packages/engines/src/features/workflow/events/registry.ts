@@ -9,7 +9,10 @@ import { fingerprintOf } from '../../../runtime/fingerprint.ts';
 import type { RunStore } from '../storage/run-store.ts';
 
 const PAGE_MAX = 500;
-/** With more keys than this, one request first checks whether the whole stream has only a few waits. */
+/**
+ * For a lookup of more keys than this, one request first lists up to `FEW_WAITS` waits of the whole stream. If those
+ * are all, no request per key is needed.
+ */
 const FEW_KEYS = 4;
 const FEW_WAITS = 100;
 const VALUE = new TextEncoder().encode('{}');
@@ -20,7 +23,7 @@ interface OwnWait extends WorkflowEventSource {
 
 /** A wait as a lookup returns it. */
 export interface Registration {
-  /** Undefined in a lookup of all keys. */
+  /** The event key that the run waits for. Undefined if the lookup was for all keys. */
   readonly key: string | undefined;
   readonly jobId: string;
   readonly id: string;
@@ -44,7 +47,11 @@ export function register(store: RunStore, jobId: string, wait: OwnWait): ReturnT
   return store.request(() => records.put(recordOf(store, jobId, wait), VALUE, 0n));
 }
 
-/** @param revision That of its record, if it is known. */
+/**
+ * Deletes a wait's record.
+ *
+ * @param revision The record's revision, if known. Passing it saves a read.
+ */
 export async function unregister(store: RunStore, jobId: string, wait: OwnWait, revision?: bigint): Promise<void> {
   const { records } = store.context.backend;
   const key = recordOf(store, jobId, wait);

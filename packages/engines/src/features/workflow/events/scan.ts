@@ -1,4 +1,4 @@
-/** Reads the events of one key for one call, until one matches. */
+/** Reads the events of one key for one `waitFor` call, until an event matches. */
 import { reasonOf } from '@quorate/patterns/base';
 import { describeWorkflowCall, type WorkflowCallId, type WorkflowMatch } from '@quorate/patterns/workflow';
 import type { StoredStreamEvent } from '../../../ports/stream-store.ts';
@@ -15,7 +15,7 @@ import { type Origin, storable } from '../storage/format.ts';
 import { isAfterOrigin } from './origin.ts';
 import type { Topic } from './topic.ts';
 
-/** The first page is small, because usually its first event matches, and the others are read in vain. */
+/** The size of a scan's first page. It is small, because usually the first event matches. */
 const PAGE_MIN = 16;
 const PAGE_MAX = 512;
 
@@ -37,11 +37,11 @@ interface Page {
 /** What a scan needs of its run, during one search. */
 export interface ScanningRun {
   readonly origin: Origin;
-  /** The latest time at which a topic that restarts have forgotten took an event. */
+  /** Set if restarts have dropped topics: the last time at which any of them took an event. */
   readonly forgottenMs: number | undefined;
-  /** The read that is in flight for each topic, which its other calls may need too. */
+  /** The page read that is in flight for each topic. Calls of one topic that need the same page share the read. */
   readonly reads: Map<Topic, { readonly beyond: number; readonly limit: number; readonly page: Promise<Page> }>;
-  /** Sends a request, and retries it while that can help. */
+  /** Sends a request to the store, and retries it for as long as a retry can succeed. */
   persist<T>(send: () => Promise<T>): Promise<T>;
 }
 
@@ -55,7 +55,7 @@ export class Scan {
   misses = 0;
   /** The position of the last event of the key that the scan has passed. */
   #cursor: number;
-  /** Whether the cursor is known to be past the events from before the run. */
+  /** Whether `#cursor` is known to be past the events from before the run's origin. */
   #isPlaced: boolean;
   #announced = 0;
 
@@ -67,22 +67,23 @@ export class Scan {
     this.#isPlaced = topic.floor > 0;
   }
 
-  /** Returns whether the scan's wait has been notified of more events since the last call. */
+  /** Returns whether `announced`, the number of positions in the wait's notices, has grown since the last call. */
   hasNews(announced: number): boolean {
     const before = this.#announced;
     this.#announced = announced;
     return announced > before;
   }
 
-  /** Returns the first match up to the head of `snapshot`. It passes over deleted events. */
+  /** Returns the next matching event up to the head of `snapshot`. Events that retention has deleted are skipped. */
   async next(run: ScanningRun, snapshot: Snapshot): Promise<Match | undefined> {
     const { topic, query } = this;
     const { log } = query.source;
     const { head } = snapshot.state;
-    // A failover has lost events, and others will get their positions.
+    // The cursor is beyond the head, so a failover has lost events. New events will reuse their positions, so rewind.
     if (this.#cursor > head) this.#cursor = topic.floor = Math.min(topic.inherited?.floor ?? 0, head);
     this.reached = undefined;
-    // The first page should reach past the events that earlier generations have got, and those between them.
+    // Enlarge the first page so that it gets past the events that earlier generations have taken, and the unmatched
+    // events between those.
     const first = PAGE_MIN + (this.#cursor < topic.lastTaken ? 2 * (topic.inherited?.count ?? 0) : 0);
     for (let limit = first; this.#cursor < head; limit = Math.min(2 * limit, PAGE_MAX)) {
       const beyond = Math.max(this.#cursor, snapshot.header.value.trimmed);
@@ -115,7 +116,7 @@ export class Scan {
     return page;
   }
 
-  /** Returns the next positions of the key, with the events that have not been taken. */
+  /** Returns the key's next positions after `beyond`, and the events at those positions that no call has taken. */
   async #page(beyond: number, limit: number, head: number): Promise<Page> {
     const { source, key } = this.query;
     const found = await positionsOfKey(source.log, { key, beyond, isReversed: false, limit });

@@ -1,7 +1,7 @@
 /**
- * Performs the searches of a claimed run. A wait is registered before the search that lets its run rest. So an event is
- * either found by that search, or committed after the registration, and then wakes the run. See
- * docs/internals/workflows.md#triggers-and-event-waits.
+ * Searches streams for the events that the `waitFor` calls of a claimed run need. Each wait is registered before the
+ * last search that precedes the run's suspension. So an event is either found by that search, or is committed after the
+ * registration and wakes the run. See docs/internals/workflows.md#triggers-and-event-waits.
  */
 import {
   describeWorkflowCall,
@@ -26,9 +26,9 @@ import type { Wakers } from './wakers.ts';
 
 const WAIT = new Operation('workflow.waitFor');
 
-/** With more calls than this, one read of the new events replaces a lookup for each key. */
+/** If more scans than this are behind the head, one read of all new events shows which keys need a lookup. */
 const FEW_CALLS = 4;
-/** After a crash, the registrations of this many earlier waits are removed again. */
+/** The most ended waits that are unregistered again after a crash or redrive, in case their records were left. */
 const LEFTOVERS_MAX = 100;
 
 type Run = ClaimedRun & { readonly journal: Journal };
@@ -76,11 +76,11 @@ export class EventSearches {
       const matches = await this.#searchIn(log, own);
       for (const scan of own) this.#host.kernel.events.searched(scan.call, matches.get(scan), asOfMs);
     }
-    // These notices may be of events that came after the search.
+    // Notices have arrived during the search, perhaps for events that it missed. Make the kernel search again.
     if (journal.events.notices > notices) this.#host.kernel.events.doubt();
   }
 
-  /** Appends an entry of a `waitFor`. */
+  /** Appends an entry of a `waitFor` through `write`. If the entry ends the wait, it also unregisters the wait. */
   append(entry: CallEntry, write: () => Promise<void>): Promise<void> {
     if (entry.kind === 'waiting') return write();
     const key = workflowCallKey(entry.call);
@@ -117,13 +117,14 @@ export class EventSearches {
     const missesBefore = new Map(scans.map((scan) => [scan, scan.misses]));
     const matches = new Map<Scan, Match | undefined>();
     await readEach(scans, async (scan) => {
-      // After a failover, a new event can have a position that the scan has reached.
+      // A new notice forces a scan even if the head is unchanged, because after a failover a new event can reuse a
+      // position that the scan has passed.
       const wait = marks.waitOf(scan.call);
       const wasTold = scan.hasNews(wait === undefined ? 0 : marks.announcedTo(wait).length);
       if (!wasTold && isQuiet(scan)) scan.reached = head;
       else matches.set(scan, await scan.next(run, snapshot));
     });
-    // Retention may have gone on during the scans.
+    // Load the stream again, because retention may have deleted events during the scans.
     const hasRetention = snapshot.keepMs < Number.POSITIVE_INFINITY || snapshot.header.value.trimmed > 0;
     const latest = hasRetention
       ? await journal.persist(() => log.load([cursorsOf(this.#options.wakers.group)]))
@@ -140,8 +141,8 @@ export class EventSearches {
   }
 
   /**
-   * Registers the waits, and then returns a snapshot of the stream that has every event of which they may not be
-   * notified.
+   * Registers the waits, and then returns a snapshot of the stream. Every event is either in that snapshot, or late
+   * enough that the waits get a notice for it.
    */
   async #subscribe(log: Log<unknown>, waits: readonly Wait[]): Promise<Snapshot> {
     const { journal } = this.#run;
@@ -156,7 +157,7 @@ export class EventSearches {
     }
   }
 
-  /** Returns whether the wait was not registered yet. */
+  /** Registers a wait. Returns false if its record existed already. */
   async #register(wait: Wait): Promise<boolean> {
     const { journal, store, jobId } = this.#run;
     const { stored, revision } = await journal.persist(() => register(store, jobId, wait));
@@ -164,7 +165,7 @@ export class EventSearches {
     return stored;
   }
 
-  /** Returns a test of whether a call is known to have no new events. */
+  /** Returns a predicate that is true for a scan whose key certainly has no events since the scan last ran. */
   async #quietTest(log: Log<unknown>, scans: readonly Scan[], { state }: Snapshot): Promise<(scan: Scan) => boolean> {
     const behind = scans.flatMap(({ reached = state.head }) => (reached < state.head ? reached : []));
     const after = behind.reduce((min, reached) => Math.min(min, reached), state.head);
@@ -175,7 +176,7 @@ export class EventSearches {
     return ({ reached, query }) => reached !== undefined && events.length === limit && !keys.has(query.key);
   }
 
-  /** Returns why the result of a scan cannot be trusted, if it cannot. */
+  /** Returns the reason why a scan's result cannot be trusted, which makes the run stuck, or undefined if it can. */
   async #defectOf(scan: Scan, snapshot: Snapshot): Promise<string | undefined> {
     const { journal } = this.#run;
     const { call, topic, query } = scan;
@@ -197,18 +198,25 @@ export class EventSearches {
     return `may need events that retention has deleted from stream ${name}: raise its keepMs and keepMaxMs. To continue with the events that are left, redrive the run with fromStep ${shown(fromStep)}`;
   }
 
-  /** Whether the stream has been replaced. A deleted stream loses its groups, and numbers its events from 1 again. */
+  /**
+   * Whether the stream has been deleted or lost since the call's topic read it. A stream that is created again has none
+   * of its former groups, and numbers its events from 1.
+   */
   async #isReplaced({ topic, query }: Scan, wait: Wait | undefined, snapshot: Snapshot): Promise<boolean> {
     if (topic.lastTaken > snapshot.state.head) return true;
     const isSameGroup = wait?.coverage?.epoch === snapshot.group(this.#options.wakers.group)?.epoch;
     if (wait?.coverage === undefined || isSameGroup || topic.examinedAtMs === undefined) return false;
-    // The test below needs an event that the call has looked at, because only that must be older than `examinedAtMs`.
+    // In the original stream, the first event is older than `examinedAtMs` only if the call has examined it. If all
+    // examined events have been trimmed, the comparison below proves nothing.
     if (snapshot.header.value.trimmed >= topic.examined) return false;
     const [first] = await this.#run.journal.persist(() => query.source.log.peek([{ after: 0 }]));
     return first !== undefined && first.timeMs > topic.examinedAtMs;
   }
 
-  /** Stores what a later worker could not find out again once retention has deleted the events. */
+  /**
+   * Records how far a scan has searched, and from where its wait gets notices. A later worker needs this in the
+   * journal, because it cannot repeat the search once retention has deleted the events.
+   */
   #advance(scan: Scan, snapshot: Snapshot, match: Match | undefined, hasMissed: boolean): void {
     const { topic, call } = scan;
     const { head } = snapshot.state;
@@ -233,8 +241,9 @@ export class EventSearches {
   }
 
   /**
-   * Registers a wait again until the registration is found after a later record of the journal. No failover can then
-   * keep that record and lose the registration.
+   * Makes a wait's registration safe against failovers. It checks that the registration still exists after a later
+   * journal record was stored. A failover that keeps that record then keeps the registration too. If the registration
+   * is missing, it registers again, repeats the check, and has the kernel search again.
    */
   async #confirm(wait: Wait): Promise<void> {
     if (!(await this.#register(wait))) return;
@@ -253,8 +262,8 @@ export class EventSearches {
   }
 
   /**
-   * Unregisters the waits that have ended. Never rejects: if a registration stays, the first event of its key after the
-   * run's end removes it.
+   * Unregisters the waits that have ended. Never rejects. If a registration is left behind, the waker removes it at the
+   * first event of its key after the run has finished.
    */
   async #removeEnded(): Promise<void> {
     const { journal, store, jobId } = this.#run;

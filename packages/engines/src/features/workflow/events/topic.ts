@@ -1,27 +1,26 @@
 import type { SearchNote } from '../storage/format.ts';
 
-/** The events of one key, as the calls with one name see them. */
+/** The state that a run's `waitFor` calls share if they have the same name, stream and key. */
 export class Topic {
-  /** The positions of the events that these calls have got. */
+  /** The positions of the events that the calls have taken. */
   readonly taken: Set<number> = new Set();
-  /** Like `taken`, including the events that a redrive or a lost race has returned. */
+  /** Like `taken`, but also with the events that a redrive or a lost race has made available again. */
   readonly everTaken: Set<number> = new Set();
-  /** The greatest position that the calls have got, or 0, and when they last got an event. */
+  /** The highest position that the calls have taken, or 0. `takenAtMs` is when they last took an event. */
   lastTaken = 0;
   takenAtMs = 0;
   /**
-   * Set if the calls have got events in an earlier generation: its `floor`, and how many events they had got beyond
-   * that.
+   * Set if the calls took events before a restart: the `floor` at the restart, and the number of taken events above it.
    */
   inherited: { readonly floor: number; readonly count: number } | undefined;
   /** None of the events up to this position is left for a later call. */
   floor = 0;
-  /** The calls have looked at the events up to this position, so retention may delete those. */
+  /** The calls have examined the events up to this position, so it is harmless if retention deletes those. */
   examined = 0;
   /** When `examined` was last stored in the journal. */
   examinedAtMs: number | undefined;
-  /** The deletion that has made the run stuck. */
+  /** Set if the run became stuck because retention deleted events that the calls had not examined. */
   lost: SearchNote['lost'];
-  /** An operator has accepted the loss of the events up to this position. */
+  /** An operator has accepted the loss of the events up to this position, by redriving the run. */
   accepted = 0;
 }

@@ -1,6 +1,6 @@
 /**
- * `workflow.on()`. The events of a batch can be delivered again after a crash, so each effect recognises its repeat: a
- * start by the id of the run, and a signal or a cancellation by the id of the action.
+ * Implements `workflow.on()`. A batch of events can be delivered again after a crash, so each action is idempotent. A
+ * repeated start is recognised by the run's id, and a repeated signal or cancellation by an id derived from its event.
  */
 
 import { Batcher } from '@quorate/env/async';
@@ -23,7 +23,7 @@ import { isAfterOrigin } from './origin.ts';
 
 type StartOptions = Omit<WorkflowStartOptions, 'tx' | 'whenUsed'>;
 
-/** A field that may be left out if `Default` is a valid value. */
+/** An object type with one field, which is optional if `Default` is a valid `Value`. */
 type Field<Name extends string, Value, Default> = Default extends Value
   ? { readonly [Key in Name]?: Value }
   : { readonly [Key in Name]: Value };
@@ -113,12 +113,16 @@ export class RunTrigger implements TriggerTarget<WorkflowTriggerAction, Effect> 
       const length = jobs.reduce((sum, { data }) => sum + data.length, 0);
       const writes = round.flatMap((effect) => (effect.job === undefined ? effect.send() : []));
       if (jobs.length > 0) writes.push(this.#starts.add(jobs, length));
-      // A write that is still in flight could be overtaken by the retry of the batch.
+      // Wait for all writes before throwing. Otherwise the retry of the batch could overtake one that is still in
+      // flight.
       for (const result of await Promise.allSettled(writes)) if (result.status === 'rejected') throw result.reason;
     }
   }
 
-  /** Returns the run unless a later event has started it. In a repeated batch, that may have happened already. */
+  /**
+   * Returns the payload of the run that an event's signal or cancellation is for. Returns undefined if the run does not
+   * exist, or if a later event of the stream has started it, which can happen when a batch is delivered again.
+   */
   async #runAt(id: string, { stream, event }: Cause): Promise<Omit<RunData, 'input'> | undefined> {
     const { store, schema } = this.#runs;
     const jobId = jobIdOf(this.name, id);
@@ -133,7 +137,7 @@ export class RunTrigger implements TriggerTarget<WorkflowTriggerAction, Effect> 
     const { store } = this.#runs;
     const { serverClock } = store.context;
     const [jobId, actionId] = [jobIdOf(this.name, id), cause.id()];
-    // An event that is handled late, or again, was not meant for a run that has begun since.
+    // An event can be handled late or twice, so it must not cancel a run that began after the event.
     const beganAtMs = origin?.atMs ?? (await store.call(() => store.port.get(store.queue, [jobId], 0)))[0]?.addedAtMs;
     if (beganAtMs === undefined || cause.event.time.getTime() < beganAtMs) return;
     if (redrive !== undefined)
@@ -141,14 +145,15 @@ export class RunTrigger implements TriggerTarget<WorkflowTriggerAction, Effect> 
         if (message.kind === 'cancel' && message.actionId === actionId) return;
     await serverClock.refresh();
     const message = { ...cancelMessage(this.name, id, Math.round(serverClock.now())), actionId };
-    // An earlier delivery may have ended the run without telling its parent.
+    // An earlier delivery of this event may have cancelled the run, and failed before notifying the run's parent.
     await store.send(() => store.cancel(jobId, message, true));
   }
 }
 
 /**
- * Groups effects into rounds that are stored one after another. The effects of one key, and those on one run, keep their
- * order. Only starts can do that within a round, because one request adds them in order.
+ * Groups effects into rounds, which are written one after another. Effects with the same event key or the same run must
+ * keep their order, so they go into different rounds. Consecutive starts may share a round, because one request adds
+ * them in order.
  */
 function roundsOf(effects: readonly Effect[]): Effect[][] {
   const rounds: Effect[][] = [];

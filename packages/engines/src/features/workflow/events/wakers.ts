@@ -31,7 +31,7 @@ type Consumer = StreamConsumer & { readonly stopping: AbortSignal };
 export const waitGroupOf = (workflow: string): string =>
   `workflow/${new TextEncoder().encode(workflow).length <= GROUP_NAME_MAX_BYTES ? workflow : `#${fingerprintOf([workflow])}`}`;
 
-/** The consumers of one worker. */
+/** The stream consumers with which one worker sends notices to the runs that are in `wf.waitFor()`. */
 export class Wakers {
   readonly group: string;
   /** Returns when the job of a run was added. Concurrent calls share their requests. */
@@ -43,7 +43,7 @@ export class Wakers {
   /** The running consumers, by the name of their stream. */
   readonly #consumers = new Map<string, Consumer>();
   readonly #joining = new Map<string, Promise<void>>();
-  /** The revisions of the records that have been acted on, by key. */
+  /** For each record that lists a stream, by record key: the revision that this worker has already handled. */
   readonly #seen = new Map<string, bigint>();
   #watch: Disposable | undefined;
   #isStopped = false;
@@ -72,14 +72,17 @@ export class Wakers {
     return this.#consumers.get(stream)?.stopping.aborted === false;
   }
 
-  /** Resolves when the group exists, so that it gets all later events, and other workers can find it. */
+  /**
+   * Creates the workflow's group on a stream, lists the stream for other workers, and starts a consumer. Once it has
+   * resolved, the group gets all later events.
+   */
   join(log: Log<unknown>): Promise<void> {
     return this.#joining.getOrInsertComputed(log.name, () =>
       this.#join(log).finally(() => this.#joining.delete(log.name)),
     );
   }
 
-  /** Wakes the runs for the events that have been committed. A later wait starts its consumer again. */
+  /** Sends the notices for all committed events, and then stops the consumers. A later wait starts one again. */
   async catchUp(): Promise<void> {
     await this.#discover();
     await Promise.allSettled(Array.from(this.#consumers.values(), (consumer) => consumer.stopWhenCaughtUp()));
@@ -97,10 +100,12 @@ export class Wakers {
     const isMissing = (await log.load()).group(this.group) === undefined;
     const wasRemoved = isMissing && (await this.#store.request(() => context.backend.records.get(key))) !== undefined;
     await join(log, this.group, { owner: this.#owner, from: 'latest', declaredAt: 0 });
-    // The new group skips the events since the removal, and no other worker can tell any longer that there was one.
+    // The group was removed, and the new one skips the events since then. Wake all waiting runs so that they search for
+    // those events. No other worker would, because the group now exists again.
     if (wasRemoved) await this.#wake(log.name, 'all');
     const value = new TextEncoder().encode(JSON.stringify({ workflow: this.#store.workflow, stream: log.name }));
-    // A new revision keeps a worker that has just missed the group from deleting the record.
+    // Always write a new revision. Another worker may have just found the group missing, and its conditional deletion
+    // of this record must fail.
     for (let revision = this.#seen.get(key) ?? 0n, stored = false; !stored;) {
       const expected = revision;
       ({ revision, stored } = await this.#store.request(() => context.backend.records.put(key, value, expected)));
@@ -126,7 +131,7 @@ export class Wakers {
     });
   }
 
-  /** Never rejects. */
+  /** Starts a consumer for each listed stream that is new or has changed. Never rejects. */
   async #discover(given?: Listed): Promise<void> {
     const store = this.#store;
     const { context } = store;
@@ -145,7 +150,7 @@ export class Wakers {
         this.#seen.set(key, record.revision);
       }
     } catch (error) {
-      // The worker itself reports a backend that it cannot use.
+      // Without `given`, this call made the first request. If the backend is unusable, the worker reports that itself.
       if (given === undefined || isOutage(error) || context.shutdown.phase !== 'open') return;
       const message = `workflow ${store.workflow} cannot follow the streams that its runs wait for: ${reasonOf(error)}`;
       context.warnings.once('QUORATE_WORKFLOW', message, { error });
@@ -162,7 +167,8 @@ export class Wakers {
         owner: this.#owner,
         identity: [],
         options: { ...this.#options, from: 'latest', attemptsMax: Number.MAX_SAFE_INTEGER, retryDelayMs },
-        // No event is to blame for a failure, so none may stop its partition.
+        // A failure here is never caused by an event. Wrapping the error makes it retryable, so that it cannot stop the
+        // partition.
         handle: (events) =>
           this.#wake(stream, events).catch((cause: unknown) => {
             throw new Error(`the waiting runs cannot be woken: ${reasonOf(cause)}`, { cause });

@@ -1,6 +1,6 @@
 /**
  * Indexes the runs that were stored before the index existed. The first worker or query of a workflow reads all its
- * runs once, and a record then says that none is missing.
+ * runs once, and then writes a record which marks the index as complete.
  */
 import type { JobPhase, UnindexedJob } from '../../../ports/job-index.ts';
 import type { QueueJobState, StoredQueueJob } from '../../../ports/queue-store.ts';
@@ -17,8 +17,8 @@ import { termsOf } from './terms.ts';
 
 const PAGE = 1000;
 /**
- * The order in which the states are listed. A run moves through them in this order unless it is claimed, and its worker
- * then indexes it.
+ * The order in which the backfill lists the states. An unclaimed run only moves forward in this order, so the backfill
+ * cannot miss it. A claimed run can move back, but its worker indexes it (`addClaimed`).
  */
 const STATES: readonly QueueJobState[] = ['dead', 'delayed', 'waiting', 'running', 'completed', 'cancelled'];
 
@@ -61,7 +61,7 @@ export class Backfills {
     }
   }
 
-  /** Indexes a run that a worker has claimed, so that it cannot slip past a listing. */
+  /** Indexes a run that a worker has claimed, because the run may move to a state that the backfill has passed. */
   async addClaimed(store: RunStore, job: Job): Promise<void> {
     if (!this.#complete.has(store.workflow))
       await store.request(() => store.port.addToIndex(store.queue, [unindexed(job, 'open')]));
@@ -74,7 +74,7 @@ export class Backfills {
       const counts = await store.call(() => store.port.counts(store.queue, 1));
       if (STATES.some((state) => counts[state] > 0)) for (const state of STATES) await this.#fillState(store, state);
       const value = new TextEncoder().encode(JSON.stringify({ workflow: store.workflow }));
-      // The record only saves work. A process that may not write has to do without it.
+      // The record only saves later backfills, so a failure is ignored. This process may have read-only access.
       await store.call(() => records.put(key, value, 0n)).catch(() => {});
     }
     this.#complete.add(store.workflow);

@@ -1,4 +1,4 @@
-/** Lets the runs that one call changes concurrently share their requests. */
+/** A `RunStore` for `cancelAll()` and `redriveAll()`, which merges the concurrent requests for many runs. */
 import { Batcher } from '@quorate/env/async';
 import type { JobReopening, UnclaimedEnd } from '../../../ports/journal-store.ts';
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
@@ -6,13 +6,13 @@ import { isTransient } from '../../../runtime/errors/classify.ts';
 import { BATCH } from '../storage/records.ts';
 import { RunStore } from '../storage/run-store.ts';
 
-/** A job with a longer payload or result is read and written by itself. */
+/** A job whose payload or result is longer than this gets its own requests, instead of joining a batch. */
 const VALUE_MAX_LENGTH = 16_000;
 const MERGING = { ...BATCH, isolates: (error: unknown): boolean => !isTransient(error) };
 
 /**
- * Turns a count into one result per item. A batch reports only how many jobs it has changed, which is enough, because
- * the caller only counts them.
+ * Returns one boolean per item, of which the first `count` are true. The store reports only how many jobs it has
+ * changed, not which. That is enough, because the caller only counts the true results.
  */
 const asMany = (items: readonly unknown[], count: number): boolean[] => items.map((_, at) => at < count);
 

@@ -8,7 +8,10 @@ import type { RunStore } from '../storage/run-store.ts';
 import { isUnfiltered, queryOf, type WorkflowRunFilter } from './filter.ts';
 import { changeAll } from './queries.ts';
 
-/** Cancels the matching runs, newest first, so that no run gets its key only to be cancelled. */
+/**
+ * Cancels the matching runs, newest first. If the oldest run of a key were cancelled first, the next would start just
+ * before its own cancellation.
+ */
 export async function cancelRuns(
   store: RunStore,
   filter: WorkflowRunFilter,
@@ -22,7 +25,7 @@ export async function cancelRuns(
   if (query.phase === 'open' || query.phase === 'dead') return changeAll(store, query, cancel);
   if (query.phase !== undefined)
     throw invalid(`state must be queued, running, waiting or stuck, not ${shown(filter.state)}`);
-  // A run that is cancelled in the first pass may be stuck by the second.
+  // A run that the first pass cancels may become stuck, and show up in the second pass. It must count only once.
   const seen = new Set<string>();
   const cancelOnce = async (id: string): Promise<boolean> => seen.size < seen.add(id).size && cancel(id);
   const count = await changeAll(store, { ...query, phase: 'open' }, cancelOnce);

@@ -19,7 +19,7 @@ function checkFinished({ workflow }: RunStore, job: StoredQueueJob): void {
 
 /** Returns the workflows in which a run may have children. */
 async function childWorkflows(store: RunStore, job: StoredQueueJob): Promise<Set<string>> {
-  // A restart has dropped the entries of earlier children.
+  // A restart has dropped the journal entries that name earlier children, so any workflow may have some.
   if (listStartsOf(job).journal > 0) {
     const queues = (await store.call(() => store.port.names())).filter((name) => name.startsWith(QUEUE_PREFIX));
     return new Set(queues.map((name) => name.slice(QUEUE_PREFIX.length)));
@@ -42,7 +42,10 @@ async function deleteBelongings(store: RunStore, job: StoredQueueJob): Promise<v
   await store.call(() => context.state(Replies).deleteAll(job.id));
 }
 
-/** Returns how many of the runs are gone. The others no longer meet the store's `seen`. */
+/**
+ * Deletes finished runs with their children and replies, and returns how many are gone. A run stays if it no longer
+ * meets `store.seen`, the condition that limits a change to the runs that an operator was shown.
+ */
 export async function deleteRuns(store: RunStore, jobs: readonly StoredQueueJob[]): Promise<number> {
   const { port, queue } = store;
   for (const job of jobs) checkFinished(store, job);
@@ -53,7 +56,7 @@ export async function deleteRuns(store: RunStore, jobs: readonly StoredQueueJob[
     if (ids.length === 0) continue;
     changed += await store.send(async () => {
       if ((await store.call(() => port.delete(queue, ids, state, store.seen?.condition))) === ids.length) return 0;
-      // The runs that were not deleted are gone already, have been redriven, or were locked.
+      // Some runs were not deleted: they were already gone, have been redriven, or were locked. Find out which.
       const left = await store.jobs(ids);
       const seen = [...left.values()].filter((job) => store.isSeen(job));
       for (const job of seen) checkFinished(store, job);

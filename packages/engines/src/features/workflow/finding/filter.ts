@@ -11,25 +11,28 @@ import { keyTerm, tagTerm } from './terms.ts';
 export interface WorkflowRunFilter {
   /** The run is in this state. */
   readonly state?: WorkflowRunState;
-  /** It was started with this key. */
+  /** The run was started with this key. */
   readonly key?: string;
-  /** It has this tag. */
+  /** The run has this tag. */
   readonly tag?: string;
-  /** Its id starts with this text. */
+  /** The run's id starts with this text. */
   readonly idPrefix?: string;
-  /** It was started at this time or later. */
+  /** The run was started at this time or later. */
   readonly since?: Date;
-  /** It was started before this time. */
+  /** The run was started before this time. */
   readonly until?: Date;
-  /** It has finished or become stuck at this time or later. */
+  /** The run finished or became stuck at this time or later. */
   readonly finishedSince?: Date;
-  /** It has finished or become stuck before this time. */
+  /** The run finished or became stuck before this time. */
   readonly finishedUntil?: Date;
 }
 
 /** Options of {@link WorkflowRuns.find}. */
 export interface WorkflowFindOptions extends WorkflowRunFilter {
-  /** The time by which the runs are sorted. `finished` leaves out those without a `finishedAt`. Default `started`. */
+  /**
+   * The time by which the runs are sorted. With `finished`, runs without a `finishedAt` are left out. Default
+   * `started`.
+   */
   readonly orderBy?: 'started' | 'finished' | undefined;
   /** Lists the earliest first. */
   readonly reverse?: boolean | undefined;
@@ -37,7 +40,7 @@ export interface WorkflowFindOptions extends WorkflowRunFilter {
   readonly limit?: number | undefined;
   /** The `next` or `previous` of another page with the same filter and order. */
   readonly cursor?: string | undefined;
-  /** A run with a larger input or result is returned without either, as `isAbridged`. */
+  /** If a run's input or result is larger than this, the run is returned without both, and has `isAbridged` set. */
   readonly valueMaxBytes?: number | undefined;
 }
 
@@ -61,17 +64,17 @@ export interface WorkflowRunPage<I = unknown, R = unknown> {
 export interface RunQuery {
   readonly terms: readonly string[];
   readonly phase?: JobPhase | undefined;
-  /** Narrows the phase `open`. */
+  /** With the phase `open`: the state that the run's job must have. */
   readonly state?: QueueJobState | undefined;
   readonly idPrefix?: string | undefined;
-  /** The bounds of the positions, as in a `JobIndexRange`. */
+  /** Exclusive bounds on a run's position in the index, which begins with its start time. See `JobIndexRange`. */
   readonly after?: string | undefined;
   readonly before?: string | undefined;
   /** If set, only finished and stuck runs match. */
   readonly finished?: Omit<FinishRange, 'isEarliestFirst'> | undefined;
-  /** Whether the runs are in the order of their ends. It requires `finished`. */
+  /** Whether the runs are sorted by the time at which they finished. It requires `finished`. */
   readonly isByFinish?: boolean | undefined;
-  /** With `isByFinish`: only the runs that follow this result of `finishPositionOf`. */
+  /** With `isByFinish`: the `finishPositionOf` of the last run returned. Only the runs after it match. */
   readonly lastFinish?: string | undefined;
   /** Whether the latest run comes first. */
   readonly isReversed: boolean;
@@ -94,7 +97,7 @@ export function inState(query: RunQuery, state: WorkflowRunState): RunQuery {
   return { ...query, phase, state: phase === 'open' ? JOB_STATES[state] : undefined };
 }
 
-/** A position starts with a time of this many hexadecimal digits. */
+/** A run's position in the index starts with a time, written with this many hexadecimal digits. */
 export const TIME_DIGITS = 14;
 export const timeDigits = (ms: number): string => ms.toString(16).padStart(TIME_DIGITS, '0');
 

@@ -1,6 +1,6 @@
 /**
- * Reads the runs of a workflow in the order of their ends. The stores keep each finished state in that order for the
- * sake of retention, so no further index is needed.
+ * Reads the runs of a workflow in the order in which they finished. For retention, the stores already keep the jobs of
+ * each finished state in that order, so no further index is needed.
  */
 import type { FinishedJobState, FinishRange, StoredQueueJob } from '../../../ports/queue-store.ts';
 import { FINISHED, PAGE_MAX } from '../../queue/bulk.ts';
@@ -9,7 +9,7 @@ import { type RunQuery, TIME_DIGITS, timeDigits } from './filter.ts';
 
 const GROWTH = 4;
 
-/** Orders finished runs by their ends, and those of one millisecond by their starts. */
+/** Returns the sort key of a finished run: its finish time, and then its position in the index to break ties. */
 export const finishPositionOf = ({ finishedAtMs, index }: StoredQueueJob): string =>
   timeDigits(finishedAtMs!) + index!.position;
 
@@ -31,19 +31,19 @@ function rangeOf({ finished = {}, lastFinish, isReversed }: RunQuery): FinishRan
   return { ...range, sinceMs: Math.max(lastMs, finished.sinceMs ?? 0) };
 }
 
-/** The listing of one state. */
+/** The progress of listing the jobs in one state. */
 interface Source {
   readonly state: FinishedJobState;
   limit: number;
   cursor: string | undefined;
-  /** The `progressOf` its last job, or infinity once it has ended. */
+  /** The `progressOf` value of the last job that was read, or infinity once all have been read. */
   reached: number;
 }
 
 /**
- * Yields the jobs within the query's period and phase, in pages that are not empty. It checks no other condition.
+ * Yields the jobs in the query's phase and range of finish times, in non-empty pages. It checks no other condition.
  *
- * @param expected How many the caller is likely to take.
+ * @param expected How many jobs the caller is likely to need. It sets the size of the first page.
  */
 export async function* finishedJobs(
   store: RunStore,
@@ -71,7 +71,8 @@ export async function* finishedJobs(
   for (let reached = -Infinity; reached < Infinity;) {
     await Promise.all(sources.filter((source) => source.reached === reached).map(readPage));
     reached = Math.min(...sources.map((source) => source.reached));
-    // Each store has its own order within a millisecond, so the jobs of the last one wait until all are known.
+    // Stores order the jobs of one millisecond differently. So the jobs of the last millisecond read are held back
+    // until all of them are known and can be sorted.
     const ready = held.filter(({ job, position }) => progressOf(job) < reached && follows(query, position));
     held = held.filter(({ job }) => progressOf(job) >= reached);
     ready.sort((a, b) => (a.position < b.position === query.isReversed ? 1 : -1));

@@ -4,7 +4,10 @@ import type { RunStore } from '../storage/run-store.ts';
 /** Bounds the size of a read, because each job may have more than a megabyte. */
 const LARGE_JOBS_PER_READ = 25;
 
-/** Yields jobs in order. It reads the abridged ones again, a few at a time, and leaves out those that are gone. */
+/**
+ * Yields the jobs in order, each with its full payload and result. Jobs that a listing has abridged are read again, a
+ * few at a time, and are left out if they no longer exist.
+ */
 export async function* withValues(store: RunStore, jobs: readonly StoredQueueJob[]): AsyncGenerator<StoredQueueJob> {
   const abridged = jobs.filter(({ isAbridged }) => isAbridged).map(({ id }) => id);
   let read = new Map<string, StoredQueueJob>();

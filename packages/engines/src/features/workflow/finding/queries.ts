@@ -10,13 +10,13 @@ import { withValues } from './large-jobs.ts';
 import { matches, search } from './search.ts';
 
 const CURSOR = /^(finished-)?(older|newer)-([\da-f]{38,120})$/;
-/** Larger values are read only for the jobs that match. */
+/** While searching, payloads and results are read only up to this size. Larger ones are read once their job matches. */
 const SCANNED_VALUE_MAX_BYTES = 2048;
-/** A page ends with the job that brings it to this many characters. */
+/** A page ends early once the payloads and results of its jobs add up to this many characters. */
 const PAGE_MAX_LENGTH = 16 * 2 ** 20;
 const VISITS_AT_ONCE = 100;
 
-/** Yields the jobs with their values. */
+/** Yields the jobs that match the query, with their full payloads and results. */
 async function* jobsOf(store: RunStore, query: RunQuery, expected: number): AsyncGenerator<StoredQueueJob, void> {
   await store.context.state(Backfills).ensure(store);
   for await (const page of search(store, query, expected, SCANNED_VALUE_MAX_BYTES))
@@ -37,7 +37,7 @@ function queryFrom(query: RunQuery, cursor: string | undefined): RunQuery {
   return beyond({ ...query, isReversed: direction === 'older' }, position);
 }
 
-/** Returns the jobs in the wanted order, whichever way the cursor leads. */
+/** Returns one page of matching jobs. They are in the order of `wanted`, even if the cursor pages backwards. */
 export async function findPage(store: RunStore, wanted: RunQuery, limit: number, cursor?: string): Promise<JobPage> {
   const query = queryFrom(wanted, cursor);
   const jobs: StoredQueueJob[] = [];
@@ -73,9 +73,10 @@ const countsOf = async (count: (state: WorkflowRunState) => number | Promise<num
   Object.fromEntries(await Promise.all(RUN_STATES.map(async (state) => [state, await count(state)])));
 
 /**
- * Counts all runs, given the counts of their jobs.
+ * Counts all runs of a workflow by state, given the counts of their jobs by state.
  *
- * @param send A listing bounds its requests by itself. The limiter of `call` would keep them from being merged.
+ * @param send The method of `store` that sends the requests. A listing of many workflows passes `request`. It limits
+ * its own concurrency, and the limiter in `call` would keep its requests from being merged.
  */
 export async function countAll(
   store: RunStore,
@@ -115,8 +116,8 @@ export async function countRuns(store: RunStore, query: RunQuery, limit: number)
 }
 
 /**
- * Yields the runs with these ids. An earlier query has returned them in its order, so only their phase is checked
- * again.
+ * Yields the jobs with the ids in `left`, in groups. An earlier query has matched and ordered these ids, so only the
+ * phase and `store.isSeen` are checked again.
  */
 async function* seenGroups(
   store: RunStore,
@@ -131,7 +132,7 @@ async function* seenGroups(
   }
 }
 
-/** Yields the jobs in groups. Runs that start meanwhile are left out, so that it ends. */
+/** Yields the matching jobs in groups. Runs that start meanwhile are left out, so that the iteration ends. */
 export async function* groupsOf(store: RunStore, wanted: RunQuery): AsyncGenerator<StoredQueueJob[], void> {
   if (store.seen?.ids !== undefined) return yield* seenGroups(store, [...store.seen.ids], wanted);
   let query = wanted;
@@ -152,8 +153,9 @@ export async function* groupsOf(store: RunStore, wanted: RunQuery): AsyncGenerat
 export const runIdOf = (job: StoredQueueJob): string => (JSON.parse(job.data) as { id?: string } | null)?.id ?? job.id;
 
 /**
- * Changes each matching run, and returns how many changes have returned true. The runs of one key are changed one after
- * another, in the order of the query. Only unclaimed runs that are in line behind an older one need not wait.
+ * Calls `change` for each matching run, and returns how many calls returned true. The runs of one key are changed one
+ * after another, in the order of the query. There is one exception when going newest first: a run that has never been
+ * claimed, and is queued behind an older run of its key, is changed without waiting.
  */
 export async function changeAll(
   store: RunStore,

@@ -1,8 +1,8 @@
 /**
- * Finds the jobs that meet several conditions, although the index has no range for their combination.
+ * Finds the jobs that meet several conditions, although the index has a separate list for each condition.
  *
- * Each condition has a list that contains all matches. A round reads a page of each list, and checks the jobs of the
- * page that reaches farthest. So the cost follows the most selective condition, without statistics.
+ * Every match is in every condition's list, so any one list will do. Each round reads a page of each list, and checks
+ * the jobs of the page that gets farthest in the sort order. So the most selective condition determines the cost.
  */
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { isInRange } from '../../queue/finish-range.ts';
@@ -12,18 +12,21 @@ import { finishedJobs, finishPositionOf, follows } from './finished-jobs.ts';
 import { ANY_RUN, idTerm, isAmbiguous } from './terms.ts';
 
 const PAGE_MAX = 1000;
-/** The runs in an open state are not ordered by time. Up to this many are read whole and sorted. */
+/**
+ * The store does not list the runs of a state such as `queued` by start time. If there are fewer than this, they are
+ * all read and sorted in memory.
+ */
 const UNORDERED_MAX = 10_000;
 /**
- * Like `UNORDERED_MAX`, for the other lists that lack the order of a query. It is higher, because their runs are often
- * all old, and so behind many others in the ordered lists.
+ * Like `UNORDERED_MAX`, for the other lists that are sorted in memory, such as the runs with an id prefix. It is
+ * higher, because those runs are often all old, and an ordered list would reach them only after many other runs.
  */
 const SORTED_MAX = 120_000;
 const SORTED_PAGE = 200;
 const GROWTH = 4;
 const ID_LENGTH = 24;
 
-/** Candidates in the order of the query. Unless they are all, the others follow the last one. */
+/** A page of index positions, in the order of the query. If `isComplete` is false, more follow the last one. */
 interface Candidates {
   readonly positions: readonly string[];
   readonly isComplete: boolean;
@@ -52,12 +55,15 @@ function readOrdered(store: RunStore, query: RunQuery, limit: number): Promise<C
   });
 }
 
-/** Returns the lists that have fewer than `size` jobs, in the order of the query. */
+/**
+ * Reads the lists that the store cannot return in the query's order: by id prefix, finish time and state. Returns those
+ * with fewer than `size` jobs, sorted.
+ */
 async function readUnordered(store: RunStore, query: RunQuery, size: number): Promise<(readonly string[])[]> {
   const { port, queue } = store;
   const { idPrefix, state, finished, isReversed } = query;
   const whole = async (max: number, read: (limit: number) => Promise<readonly string[]>): Promise<string[][]> => {
-    // An earlier round has found that the list is too long.
+    // `size` grows by `GROWTH` per round, so an earlier round has already read `max` jobs and found the list too long.
     if (size >= max * GROWTH) return [];
     const limit = Math.min(size, max);
     const all = await read(limit);
@@ -89,7 +95,7 @@ async function readUnordered(store: RunStore, query: RunQuery, size: number): Pr
   return lists.flat();
 }
 
-/** The next page of a list that was read whole. */
+/** Returns the next page of a list that is completely in memory. */
 function pageOf(list: readonly string[], { after = '', before = '~' }: RunQuery, limit: number): Candidates {
   const rest = list.filter((position) => position > after && position < before);
   return { positions: rest.slice(0, limit), isComplete: rest.length <= limit };
@@ -111,12 +117,12 @@ async function matchesAt(
   if (positions.length === 0) return [];
   const ids = positions.map((position) => position.slice(-ID_LENGTH));
   const found = await store.call(() => store.port.get(store.queue, ids, valueMaxBytes));
-  // A job with another position has taken the id of a deleted one.
+  // Look up by position, not by id. A job with the same id but another position has replaced a deleted run.
   const byPosition = new Map(found.map((job) => [job.index?.position, job]));
   return positions.flatMap((position) => byPosition.get(position) ?? []).filter((job) => matches(query, job));
 }
 
-/** Returns the shortest list of the index that has all matches, if it has fewer than `limit` jobs. */
+/** Returns the shortest list among the query's conditions, or undefined if none has fewer than `limit` jobs. */
 async function shortestList(store: RunStore, query: RunQuery, limit: number): Promise<readonly string[] | undefined> {
   const [ordered, unordered] = await Promise.all([
     Promise.all(readOrdered(store, query, limit)),
@@ -126,7 +132,10 @@ async function shortestList(store: RunStore, query: RunQuery, limit: number): Pr
   return lists.sort((a, b) => a.length - b.length)[0];
 }
 
-/** Reads all jobs of a list to sort them by their ends, and then again page by page, so that few are in memory. */
+/**
+ * Yields the matching jobs at `positions`, sorted by finish time. It reads them once to sort them, and then again page
+ * by page, so that few are in memory at a time.
+ */
 async function* sortedByFinish(
   store: RunStore,
   query: RunQuery,
@@ -144,7 +153,7 @@ async function* sortedByFinish(
   while (ends.length > 0) {
     const page = new Set(ends.splice(0, SORTED_PAGE));
     const starts = Array.from(page, (end) => end.slice(TIME_DIGITS));
-    // A run that was redriven meanwhile has lost its place.
+    // Leave out a run whose finish time has changed since the sort, because it was redriven.
     const jobs = (await matchesAt(store, query, starts, valueMaxBytes)).filter((job) =>
       page.has(finishPositionOf(job)),
     );
@@ -153,8 +162,8 @@ async function* sortedByFinish(
 }
 
 /**
- * Checks the finished jobs in their order. Once it has read about as many as another condition has, it sorts those
- * instead.
+ * Yields the matching jobs by finish time. It starts by checking all finished jobs in that order. Once it has read
+ * about as many jobs as another condition's whole list has, it switches to sorting that list.
  */
 async function* searchByFinish(
   store: RunStore,
@@ -178,10 +187,10 @@ async function* searchByFinish(
 }
 
 /**
- * Yields the matching jobs in order, in pages that are not empty.
+ * Yields the matching jobs in order, in non-empty pages.
  *
- * @param expected How many the caller is likely to take.
- * @param valueMaxBytes Jobs with larger values may be abridged.
+ * @param expected How many jobs the caller is likely to need. It sets the size of the first page.
+ * @param valueMaxBytes Jobs with a larger payload or result may be returned without them.
  */
 export async function* search(
   store: RunStore,

@@ -1,4 +1,4 @@
-/** Changes the runs that an operator has seen, and no others. */
+/** Limits a bulk change to the runs that an operator was shown, for example before confirming it. */
 import type { Context } from '../../../runtime/context.ts';
 import { REQUEST_TIMEOUT_MS } from '../../../runtime/intercept.ts';
 import { PAGE_MAX } from '../../queue/bulk.ts';
@@ -10,13 +10,13 @@ import { queryOf, type WorkflowRunFilter } from './filter.ts';
 import { groupsOf } from './queries.ts';
 import { search } from './search.ts';
 
-/** The runs of a workflow, whose cancellation, redrive and deletion leave out those that were not seen. */
+/** A `WorkflowRuns` that cancels, redrives and deletes only the runs that `seen` selects. */
 export class SeenRuns extends WorkflowRuns {
   constructor(context: Context<unknown>, name: string, seen: Seen) {
     super(context, name, REQUEST_TIMEOUT_MS, undefined, seen);
   }
 
-  /** Yields the stored ids of those that match a filter, newest first. */
+  /** Yields the job ids of the seen runs that match a filter, newest first. */
   async *ids(filter: WorkflowRunFilter): AsyncGenerator<readonly string[], void> {
     const { store } = this;
     await store.context.state(Backfills).ensure(store);
@@ -26,7 +26,7 @@ export class SeenRuns extends WorkflowRuns {
         yield jobs.filter((job) => store.isSeen(job)).map(({ id }) => id);
   }
 
-  /** Deletes those that match a filter, and yields how many each group of them had. */
+  /** Deletes the seen runs that match a filter, in groups. Yields the number deleted in each group. */
   async *deleteAll(filter: WorkflowRunFilter): AsyncGenerator<number, void> {
     for await (const group of groupsOf(this.store, queryOf(filter))) yield await deleteRuns(this.store, group);
   }

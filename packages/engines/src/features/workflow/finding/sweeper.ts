@@ -1,6 +1,6 @@
 /**
- * Deletes the old runs of a workflow that has children among its runs. The store would delete them by their age alone,
- * but a redrive of a parent continues its children, and must not start them from the beginning.
+ * Applies retention to a workflow some of whose runs are children of other runs. The store would delete them by age
+ * alone. But a redrive of a parent continues its children, so a child must be kept while its parent may need it.
  */
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import type { Sweeper } from '../../queue/options.ts';
@@ -20,7 +20,7 @@ export class RunSweeper implements Sweeper {
   isActive = true;
   readonly #store: RunStore;
   #nextAt: number = Number.NEGATIVE_INFINITY;
-  /** When the workflow was last found to have no children. */
+  /** When a pass last found that no run of this workflow is a child. */
   #childlessAt: number = Number.NEGATIVE_INFINITY;
   #pass: AsyncGenerator<void> | undefined;
 
@@ -34,20 +34,21 @@ export class RunSweeper implements Sweeper {
 
   async sweep(keepMs: number): Promise<void> {
     const { clock } = this.#store.context.env;
-    // A child that was added since then is too young to be deleted.
+    // If no run was a child at `#childlessAt`, any child is younger than that. So the store can safely delete by age
+    // for another half of `keepMs`.
     this.isActive = clock.monotonic() >= this.#childlessAt + keepMs / 2;
     if (clock.monotonic() < this.dueAt) return;
     try {
       this.#pass ??= this.#deleteOld(keepMs);
       if (!(await this.#pass.next()).done) return;
     } catch {
-      // The worker reports a backend that fails.
+      // Retry later without a warning, because the worker already reports a failing backend.
       this.#nextAt = clock.monotonic() + RETRY_MS;
     }
     this.#pass = undefined;
   }
 
-  /** Yields after each group of runs. */
+  /** Makes one pass that deletes the expired runs. It yields after each group, so that `sweep` works in small steps. */
   async *#deleteOld(keepMs: number): AsyncGenerator<void> {
     const store = this.#store;
     const { context, port, queue } = store;
@@ -87,9 +88,10 @@ async function neededChildren({ context }: RunStore, jobs: readonly StoredQueueJ
     for await (const parent of withValues(store, parents)) {
       const { restart } = JSON.parse(parent.data) as RunData;
       for (const { job, epoch = 0 } of byParent.get(parent.id)!) {
-        // If this is false, a later run has taken the parent's id, or a restart has dropped the call.
+        // The child is not current if a later run has reused the parent's id, or the parent has restarted since.
         const isCurrent = parent.addedAtMs <= job.addedAtMs && epoch >= (restart?.epoch ?? 0);
-        // If both have completed, a rewind takes the result from the parent's journal, or starts another child.
+        // A completed child of a completed parent is not needed. A redrive takes its result from the parent's journal,
+        // or starts a new child.
         if (isCurrent && !(parent.state === 'completed' && job.state === 'completed')) needed.add(job);
       }
     }

@@ -4,10 +4,13 @@ import { fingerprintOf } from '../../../runtime/fingerprint.ts';
 import { checkName } from '../../../runtime/validation/arguments.ts';
 
 export const TAGS_MAX = 16;
-/** A term keeps this many characters of a name. */
+/** The most characters of an escaped key, tag or id that a term contains. */
 const KEPT_LENGTH = 200;
 
-/** Escapes the characters that a term must not have. A prefix of the text yields a prefix of the result. */
+/**
+ * Escapes the characters that a term must not contain. Escaping a prefix of a text gives a prefix of the escaped text,
+ * which searches by id prefix rely on.
+ */
 const escaped = (text: string): string =>
   encodeURIComponent(text.replace(/\p{Surrogate}/gu, '\ufffd')).replaceAll('~', '%7E');
 
@@ -20,14 +23,14 @@ function nameTerm(kind: string, name: string): string {
 export const ANY_RUN = 'all';
 export const keyTerm = (key: string): string => nameTerm('key', key);
 export const tagTerm = (tag: string): string => nameTerm('tag', tag);
-/** The term of a child's parent starts with this. */
+/** The prefix of the term that lists a child run under its parent. */
 export const PARENT_PREFIX = 'parent:';
 export const parentTerm = (workflow: string, id: string): string =>
   PARENT_PREFIX + fingerprintOf([`${workflow}/${id}`]).slice(0, 32);
 
-/** The term of a run's id. It starts with the term of each prefix of that id. */
+/** The term of a run's id. The term of a prefix of the id is a prefix of this term, which `idPrefix` relies on. */
 export const idTerm = (id: string): string => `id:${escaped(id).slice(0, KEPT_LENGTH)}`;
-/** Whether the term of this prefix also fits ids that do not start with it. */
+/** Whether an id prefix is too long for a term. A search can then also find ids that do not start with it. */
 export const isAmbiguous = (prefix: string): boolean => escaped(prefix).length > KEPT_LENGTH;
 
 export interface IndexedRun {

@@ -2,12 +2,12 @@
 import type { WorkflowCallId } from '@quorate/patterns/workflow';
 import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
 
-/** One execution of a step's callback. */
+/** The source of chunks: one execution of a step's callback. */
 export interface OutputSource {
   readonly call: WorkflowCallId;
   readonly key: string;
   readonly attempt: number;
-  /** Set if the source has a single chunk, which only withdraws the earlier chunks of that attempt. */
+  /** Set for a marker instead of a real execution. Its single empty chunk withdraws the step's earlier chunks. */
   readonly isReset?: true | undefined;
 }
 
@@ -18,31 +18,34 @@ export interface OutputPart extends OutputSource {
   readonly chunks: readonly { readonly value?: unknown }[];
 }
 
-/** A position of the output, and the total size of the chunks and records before it. */
+/** A position in the output, and the total size in bytes of the records before it. */
 export type OutputMark = readonly [position: number, sizeBytes: number];
 
-/** The last record has all that the next writer needs, so that it never reads the others. */
+/**
+ * One stored record of a run's output. It has all the state that a writer needs, so that a new writer reads only the
+ * last record.
+ */
 export interface OutputRecord {
   readonly position: number;
   /**
-   * A random id, which tells the record from one that takes its position after a failover, or in a later run with the
-   * same id.
+   * A random id. It lets a reader notice that another record has taken this position, after a failover or in a later
+   * run with the same id.
    */
   readonly id: string;
   /** The `id` of the record before it. */
   readonly follows?: string | undefined;
-  /** The places at which the output can be cut. The first is the place of the oldest record that is kept. */
+  /** The positions at which older records can be dropped. The first is that of the oldest record that is kept. */
   readonly marks: readonly OutputMark[];
   /** The total size of the records before it. */
   readonly bytesBefore: number;
-  /** The latest sources of the other steps that have emitted chunks and have not ended. */
+  /** The latest source of each unfinished step that has emitted chunks earlier, but has none in this record. */
   readonly open: readonly OutputSource[];
   readonly parts: readonly OutputPart[];
 }
 
-/** The place after a chunk. */
+/** A reader's place in the output, just after a chunk. */
 export interface OutputPlace extends Pick<OutputRecord, 'position' | 'id'> {
-  /** The number of the record's chunks that come before it. Undefined if all do. */
+  /** How many of the record's chunks come before this place. Undefined if all of them do. */
   readonly count?: number | undefined;
 }
 

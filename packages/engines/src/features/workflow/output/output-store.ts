@@ -1,4 +1,4 @@
-/** The requests for the outputs of one workflow. All its writers and readers in a coordinator share them. */
+/** Batches the requests for the outputs of one workflow's runs. All writers and readers in a coordinator share it. */
 import { Batcher } from '@quorate/env/async';
 import { Instant } from '@quorate/patterns/base';
 import type { OutputWrite } from '../../../ports/journal-store.ts';
@@ -21,7 +21,10 @@ export function outputStoreOf(runs: RunStore): OutputStore {
 }
 
 export class OutputStore {
-  /** Rises when runs may have finished. Only a backend in this process is asked, because that costs it nothing. */
+  /**
+   * A counter that rises when a run may have finished. It is used only with an in-process backend, where subscribing to
+   * the endings of jobs costs nothing.
+   */
   endings = 0;
   readonly #runs: RunStore;
   readonly #appends: Batcher<TimedWrite, boolean>;
@@ -29,7 +32,7 @@ export class OutputStore {
   readonly #states: Batcher<string, QueueJobState | undefined>;
   /** The readers' callbacks, with the ids of their jobs. */
   readonly #readers = new Map<() => void, string>();
-  /** The readers' poll timers, by their time. With a timer each, the readers would not poll in the same tick. */
+  /** The readers' poll timers, by due time. Readers share a timer so that they poll in one tick and share a request. */
   readonly #alarms = new Map<number, { readonly callbacks: Set<() => void>; readonly timer: Disposable }>();
   readonly #outputs: Announcements;
   readonly #endings: Announcements;
@@ -48,7 +51,7 @@ export class OutputStore {
     const batch = { ...BATCH, concurrentMax: 2, isolates: (error: unknown) => !isTransient(error) };
     this.#appends = new Batcher({ ...batch, send: (writes) => this.#append(writes) });
     this.#states = new Batcher({ ...batch, itemsMax: JOBS_PER_READ, send: (ids) => this.#readStates(ids) });
-    // This batcher only merges equal reads. `RunStore` batches the others, and limits its requests.
+    // This batcher only merges identical reads. `RunStore` then batches the distinct ones and limits concurrency.
     this.#reads = new Batcher({ defer: BATCH.defer, send: async (reads) => this.#readOnce(reads) });
   }
 
@@ -57,7 +60,7 @@ export class OutputStore {
     return this.#outputs.isListening;
   }
 
-  /** Returns false if the claim has ended, or the record before it is missing. */
+  /** Appends a record to a run's output. Returns false if the claim has ended, or the previous record is missing. */
   append(write: OutputWrite, ttlMs: number): Promise<boolean> {
     return this.#appends.add({ ...write, ttlMs }, write.record.length);
   }
@@ -67,7 +70,7 @@ export class OutputStore {
     return this.#reads.add({ id, from });
   }
 
-  /** Resolves with undefined if the job does not exist. */
+  /** Returns the state of a job, or undefined if it does not exist. */
   stateOf(id: string): Promise<QueueJobState | undefined> {
     return this.#states.add(id);
   }
@@ -91,7 +94,7 @@ export class OutputStore {
     };
   }
 
-  /** Calls `callback` at a monotonic time, together with the others that have that time. */
+  /** Calls `callback` at the monotonic time `at`. All callbacks for the same time share one timer. */
   alarm(at: number, callback: () => void): Disposable {
     const ring = (): void => {
       this.#alarms.delete(at);
@@ -115,7 +118,8 @@ export class OutputStore {
 
   async #append(writes: readonly TimedWrite[]): Promise<boolean[]> {
     const runs = this.#runs;
-    // A run that this process has lost and claimed again may have two writes here, which must not share a request.
+    // If this process has lost a run and claimed it again, the batch may have a write from each claim. They must not
+    // share a request, so split the batch at the first repeated id.
     const ids = new Set<string>();
     const count = writes.findIndex(({ id }) => ids.size === ids.add(id).size);
     const first = count < 0 ? writes : writes.slice(0, count);

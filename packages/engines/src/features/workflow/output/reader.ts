@@ -30,24 +30,34 @@ export interface WorkflowChunk<T = unknown> {
   readonly value: T | '';
   /** The name of the step. */
   readonly step: string;
-  /** The `key` of the step, which tells it from others with its name. */
+  /** The step's idempotency key, which distinguishes it from other steps with the same name. */
   readonly key: string;
-  /** The number of the step's attempt. Unlike the step's own `attempt`, it also rises after a crash or a shutdown. */
+  /**
+   * The number of the step's attempt. Unlike the `attempt` that the step sees, it also rises after a crash or shutdown.
+   */
   readonly attempt: number;
-  /** The number of chunks that the attempt has emitted before. At 0, discard those of the step's earlier attempts. */
+  /** The chunk's number within its attempt, from 0. At 0, discard the chunks of the step's earlier attempts. */
   readonly index: number;
-  /** Set if the chunk was not emitted, and only withdraws the earlier ones with its `key`. Its `index` is 0. */
+  /**
+   * Set if this is not a value from `emit()`, but a marker that withdraws the earlier chunks with its `key`. Its
+   * `index` is 0.
+   */
   readonly isReset?: true;
 }
 
 /**
- * A reader polls after this fraction of the time since its last chunk, within the bounds. Intervals are powers of two,
- * and polls happen at their multiples, so that the readers of a process share them.
+ * The poll interval of a reader: this fraction of the time since its last chunk, from `minMs` to `maxMs`. It is rounded
+ * down to a power of two, and polls happen at its multiples, so that the readers of a process poll together.
  */
 const POLLING = { fraction: 1 / 8, minMs: 16, maxMs: 256 };
-/** With announcements, polls only find the end of the run, and what a lost announcement has hidden. */
+/**
+ * Replaces `POLLING` if the store announces new output. Polls then only detect the run's end and lost announcements.
+ */
 const LISTENING = { fraction: 1 / 2, minMs: 32, maxMs: 1024 };
-/** A backend in this process also announces the end, and a test may be skipping days. */
+/**
+ * Replaces `LISTENING` for an in-process backend, which also announces the run's end. Polls are rare, because a test
+ * may advance its clock by days.
+ */
 const IN_PROCESS = { fraction: 1 / 2, minMs: 1024, maxMs: 2 ** 26 };
 
 export function readOutput<T>(
@@ -60,7 +70,7 @@ export function readOutput<T>(
   if (typeof follow !== 'boolean') throw invalid(`follow must be true or false, not ${shown(follow)}`);
   const reader = new Reader<T>(runs, id, reading, after === undefined ? undefined : placeOf(after));
   const chunks = reader.chunks(follow, signal);
-  // A generator's own `return()` would wait behind a pending `next()`, and so until the next chunk.
+  // Make `return()` stop the reader first. Otherwise it would wait for a pending `next()`, until a chunk arrives.
   const end = chunks.return.bind(chunks);
   chunks.return = (value) => {
     reader.stop();
@@ -79,9 +89,9 @@ class Reader<T> {
   readonly #pause: WakeableWait;
   /** The place after the last chunk that the caller has. */
   #place: OutputPlace | undefined;
-  /** Whether the next read includes the record of that place, to check that the store has it. */
+  /** Whether the next read includes the record of `#place` again, to check that the store still has that record. */
   #overlaps = true;
-  /** Set if the output was empty at first. The caller must then get it from its beginning. */
+  /** Set if a read has found the output empty. The reader then must not miss any chunk, not even the first. */
   #hasSeenEmpty = false;
   #isWoken = false;
 
@@ -142,17 +152,18 @@ class Reader<T> {
       if (!isComplete) continue;
       if (isLast) return;
       if (records.length > 0) activeAt = env.clock.monotonic();
-      // While chunks keep coming, the run has not finished.
+      // While chunks keep coming, postpone the check whether the run has finished.
       if (records.length > 0 && pollAt !== undefined) pollAt = this.#nextPoll(activeAt);
       if (pollAt === undefined || env.clock.monotonic() >= pollAt || endings !== this.#store.endings) {
         endings = this.#store.endings;
-        // The last chunks may have been stored between the read and the end of the run.
+        // If the run has finished, read once more: its last chunks may have been stored after the read above.
         isLast = await this.#hasFinished(follow);
         this.#overlaps = isLast;
         pollAt = this.#nextPoll(activeAt);
       }
       if (isLast) continue;
-      // An endless response would hold up the shutdown. Ending quietly would say that the run has finished.
+      // Throw on shutdown. Continuing would delay the shutdown, and ending normally would imply that the run has
+      // finished.
       shutdown.draining.throwIfAborted();
       if (!this.#isWoken) await this.#waitUntil(pollAt);
       this.#stopped.signal.throwIfAborted();
@@ -172,7 +183,7 @@ class Reader<T> {
     return (Math.floor(now / intervalMs) + 1) * intervalMs;
   }
 
-  /** Returns the records that have chunks for the caller. */
+  /** Reads the next page of records after `#place`. */
   async #read(persists: boolean): Promise<{ readonly records: OutputRecord[]; readonly isComplete: boolean }> {
     const place = this.#place;
     const overlaps = this.#overlaps && place !== undefined;
@@ -197,7 +208,7 @@ class Reader<T> {
     throw new EngineError('refused', `${this.#run} does not exist`, { reason: 'not-found' });
   }
 
-  /** @param persists Whether to wait for the end of an outage. */
+  /** @param persists Whether to keep retrying during an outage. */
   #request<Result>(persists: boolean, send: () => Promise<Result>): Promise<Result> {
     const { env, shutdown } = this.#runs.context;
     const { signal } = this.#stopped;

@@ -20,16 +20,16 @@ const WRITE = new Operation('workflow.output');
 
 /** The limit of a chunk once it is encoded. */
 const CHUNK_MAX_BYTES = 720 * 1024;
-/** Chunks share a record up to this size. Each change of the source counts as `PART_BYTES` and the name of its step. */
+/** Chunks share a record up to this size. Each new part of a record adds `PART_BYTES` plus its step's name. */
 const RECORD_BYTES = 2 ** 17;
 const PART_BYTES = 150;
-/** The output is cut in steps of this fraction of its limit. */
+/** When the output exceeds `outputMaxBytes`, its oldest records are dropped in units of 1/`MARKS` of that limit. */
 const MARKS = 8;
-/** The most sources that a record lists as open. Each may have a name of 512 bytes. */
+/** The most sources in a record's `open` list. It bounds the record's size, because a name can have 512 bytes. */
 const OPEN_MAX = 100;
 /** Chunks that wait to be written may exceed `outputMaxBytes` by this much. */
 const BACKLOG_BYTES = 32 * 2 ** 20;
-/** Up to this much of what has been written is kept, in case a failover loses it. */
+/** Up to this much of the latest records is kept in memory, to write them again if a failover loses them. */
 const RECENT_MAX_LENGTH = 4 * 2 ** 20;
 
 /** What a writer needs of its run. */
@@ -39,7 +39,7 @@ export interface WritingRun extends ClaimedRun {
 }
 
 interface Emitter extends OutputSource {
-  /** Final once `isNumbered` is set. */
+  /** The attempt number that readers see. It may rise until the first chunk is written, which sets `isNumbered`. */
   attempt: number;
   isNumbered: boolean;
   count: number;
@@ -71,13 +71,13 @@ export class OutputWriter {
   readonly #track: (work: Promise<unknown>) => void;
   /** The latest source of each step that has not ended, by call. */
   readonly #sources = new Map<string, OutputSource>();
-  /** The calls that have emitted chunks under this claim, and whose result has not been recorded. */
+  /** The calls that have been able to emit chunks under this claim, and whose result has not been recorded. */
   readonly #unconfirmed = new Set<string>();
   /** How the latest attempt of each call has ended under this claim. */
   readonly #endings = new Map<string, CallEntry['kind']>();
   readonly #recent: OutputWrite[] = [];
   #recentLength = 0;
-  /** The shares of `#recent` and of the backlog in the budgets of the process. */
+  /** Charges `#recent` and the unwritten chunks to the memory budgets of the process. */
   readonly #memory: Readonly<Record<'recent' | 'backlog', MemoryAccount>>;
   #tail: Tail | undefined;
   #pending: Pending | undefined;
@@ -86,7 +86,7 @@ export class OutputWriter {
   /** Settles when all writes so far have. After a failure, all later ones fail too. */
   #written: Promise<void> = Promise.resolve();
 
-  /** @param track Keeps the claim until a write has ended, and ends it if that fails. */
+  /** @param track Keeps the run claimed until a write has ended. If the write fails, it ends the claim. */
   constructor(run: WritingRun, track: (work: Promise<unknown>) => void) {
     this.#run = run;
     this.#store = outputStoreOf(run.store);
@@ -109,8 +109,9 @@ export class OutputWriter {
   }
 
   /**
-   * Call this for each entry of a step. If a failover has lost its last chunks but kept the claim, the journal accepts
-   * its result, and the step never runs again. So they are looked for afterwards, and written again.
+   * Call this for each journal entry of a step. Once a result is recorded, it checks that the step's chunks are stored,
+   * and writes any missing ones again. A failover can lose chunks but keep the claim. The journal then accepts the
+   * result, so the step would never emit them again.
    */
   confirm({ call, kind }: CallEntry, recorded: Promise<void>): void {
     if (kind !== 'running' && kind !== 'waiting') this.#endings.set(workflowCallKey(call), kind);
@@ -119,7 +120,7 @@ export class OutputWriter {
       this.#track(recorded.then(() => this.#enqueue(() => this.#restore())));
   }
 
-  /** Finds out which steps have emitted chunks under earlier claims. */
+  /** Reads the last record of the output, which tells which steps have emitted chunks under earlier claims. */
   async load(): Promise<void> {
     if (this.#tail !== undefined) return;
     await this.#enqueue(async () => {
@@ -127,7 +128,7 @@ export class OutputWriter {
     });
   }
 
-  /** Call this after `load()` if an attempt has emitted nothing. It withdraws the chunks of the attempt before it. */
+  /** Withdraws the chunks of a step's previous attempt. Call it after `load()` if the new attempt has emitted none. */
   async supersede(call: WorkflowCallId): Promise<void> {
     const source = this.#sources.get(workflowCallKey(call));
     if (source !== undefined && this.#isCurrent(source)) await this.#reset([source]);
@@ -135,9 +136,9 @@ export class OutputWriter {
 
   /**
    * Call this before the claim ends. It withdraws the chunks of interrupted attempts, which the next claim would not
-   * know of, and those of steps without a result.
+   * know of. It also withdraws those of steps that have failed or were cancelled.
    *
-   * @param hasFailed Whether the run has failed or was cancelled. What its last attempts have emitted then stays.
+   * @param hasFailed Whether the run has failed or was cancelled. The chunks of failed and cancelled steps then stay.
    */
   async close(hasFailed: boolean): Promise<void> {
     const { kernel, journal } = this.#run;
@@ -153,7 +154,7 @@ export class OutputWriter {
     await this.#reset([...this.#sources.values()].filter((source) => isStale(source) && this.#isCurrent(source)));
   }
 
-  /** Withdraws the chunks of the steps that a redrive does not keep. It can be repeated. */
+  /** Withdraws the chunks of the steps that a redrive does not keep. It is safe to call again. */
   async forget(planned: readonly CallWithEpoch[]): Promise<void> {
     const { definition, data, journal, jobId } = this.#run;
     const steps = planned.filter(({ id, action }) => id.type === 'step' && action !== 'keep');
@@ -177,7 +178,8 @@ export class OutputWriter {
   }
 
   /**
-   * Whether a source belongs to the present execution of its call. Another key means one before a restart or a redrive.
+   * Whether a source belongs to the current execution of its call. A source from before a restart or a redrive has a
+   * different step key.
    */
   #isCurrent({ call, key }: OutputSource): boolean {
     const { definition, data, journal } = this.#run;
@@ -185,7 +187,8 @@ export class OutputWriter {
   }
 
   /**
-   * Withdraws the chunks of these sources. A reader discards the chunks of a key when it gets another with the index 0.
+   * Withdraws the chunks of these sources, by emitting an empty chunk with the index 0 for each. Readers discard a
+   * step's earlier chunks when they get the index 0.
    */
   #reset(sources: readonly OutputSource[]): Promise<void> {
     for (const source of sources)
@@ -214,7 +217,7 @@ export class OutputWriter {
   }
 
   #pendingFor(sizeBytes: number): Pending {
-    // A smaller output needs smaller records, because only whole ones are dropped.
+    // Only whole records are dropped, so a small `outputMaxBytes` needs small records.
     const maxBytes = Math.min(RECORD_BYTES, this.#run.definition.outputMaxBytes / MARKS);
     if (this.#pending !== undefined && this.#pending.sizeBytes + sizeBytes <= maxBytes) return this.#pending;
     const pending: Pending = { parts: [], sizeBytes: 0 };
@@ -278,7 +281,8 @@ export class OutputWriter {
   #textOf({ emitter, index, texts }: PendingPart): string {
     const { call, key, isReset } = emitter;
     if (!emitter.isNumbered) {
-      // An attempt that a crash has ended does not count for the step, but readers must tell it from the next.
+      // The attempt after a crash has the same number as the crashed one. Raise it, so that readers can tell them
+      // apart.
       const earlier = this.#sources.get(workflowCallKey(call));
       if (earlier?.key === key && !isReset) emitter.attempt = Math.max(emitter.attempt, earlier.attempt + 1);
       emitter.isNumbered = true;
@@ -292,7 +296,8 @@ export class OutputWriter {
   }
 
   #openBeside(parts: readonly PendingPart[]): OutputSource[] {
-    // A redrive withdraws chunks before the function has made its calls.
+    // Forget the sources of finished steps, unless this record has only withdrawals. A redrive writes those before the
+    // function has made its calls, when every step would look finished.
     const isRunning = parts.some(({ emitter }) => !emitter.isReset);
     for (const [name, { call }] of isRunning ? this.#sources : [])
       if (!this.#run.kernel.isOpen(call) && !this.#isUnsuccessful(call)) this.#sources.delete(name);
@@ -314,7 +319,7 @@ export class OutputWriter {
     return this.#run.journal.persist(() => this.#store.append(write, this.#run.ttlMs), write.record.length);
   }
 
-  /** Repeats the writes that the store lacks. Throws if that is impossible. */
+  /** Writes again the recent records that a failover has lost. Throws `claimLost()` if that is impossible. */
   async #restore(): Promise<void> {
     const text = await this.#readLast();
     const last = text === undefined ? undefined : (JSON.parse(text) as OutputRecord);
@@ -325,7 +330,10 @@ export class OutputWriter {
   }
 }
 
-/** Returns the marks for a new record, without those before which the output must be dropped. */
+/**
+ * Returns the marks for a new record. Old marks are removed until the output from the first mark on fits into
+ * `maxBytes`. The records before the first mark are then dropped.
+ */
 function marksFor({ position, sizeBytes, marks }: Tail, newBytes: number, maxBytes: number): OutputMark[] {
   const endBytes = sizeBytes + newBytes;
   const [lastPosition, lastBytes] = marks.at(-1)!;
