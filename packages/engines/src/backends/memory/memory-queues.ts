@@ -4,14 +4,17 @@ import { ModelQueues } from '../queue-model/model-queues.ts';
 import { QueueModel } from '../queue-model/queue-model.ts';
 import { MemoryJobTable } from './memory-job-table.ts';
 
-/** The two clocks are rounded and read at different moments, so their difference varies by less than this. */
+/**
+ * The wall clock and the monotonic clock are rounded and read at different moments, so their difference varies by up to
+ * this much. A larger change means that the wall clock has been set.
+ */
 const ROUNDING_MS = 2;
 
 /** Job queues within one process. Delays and claims follow the monotonic clock. */
 export class MemoryQueues extends ModelQueues {
   readonly #clock: Clock;
   readonly #startedAt: number;
-  /** The wall time at which the time of the model was 0. It is kept, so that every read reports the same times. */
+  /** The wall time at which the model's clock was 0. It is cached, so that every read reports the same job times. */
   #originMs: number = Number.NEGATIVE_INFINITY;
   /** Only the queues that contain jobs or are paused. */
   readonly #tables = new Map<string, MemoryJobTable>();
@@ -31,9 +34,10 @@ export class MemoryQueues extends ModelQueues {
     return result;
   }
 
-  /** Reads the wall clock, and moves the origin if that clock has been set. */
+  /** Reads the wall clock. If that clock has been set since the last read, it also updates `#originMs`. */
   #wallMs(): number {
-    // The process may have been suspended between its first reads of the two clocks.
+    // A pause of the process between reading the two clocks looks like a clock change. So both are read a second time
+    // before `#originMs` is updated.
     for (let isRepeat = false; ; isRepeat = true) {
       const wallMs = Math.floor(this.#clock.wall());
       const originMs = wallMs - Math.floor(this.#clock.monotonic() - this.#startedAt);

@@ -1,11 +1,14 @@
-/** What the jobs that exist mean for new jobs with the same chosen ids. */
+/** Checks the new jobs of an `add` against the existing jobs that have the same chosen ids. */
 import type { NewQueueJob } from '../../ports/queue-store.ts';
 import { type UsedIds, UsedIdsError, usedIdsAmong } from '../../ports/used-ids.ts';
 import { jobStopping } from '../support/queue-limits.ts';
 import type { Job } from './job.ts';
 import { isStopping } from './transitions.ts';
 
-/** Returns the ids of `specs` that these jobs use with another fingerprint. A job that is replaced uses none. */
+/**
+ * Returns the ids of the new jobs (`specs`) that the existing `jobs` use with a different fingerprint. A cancelled job
+ * that is being replaced is not compared.
+ */
 export function usedIdsOf(specs: readonly NewQueueJob[], jobs: readonly Job[]): UsedIds | undefined {
   if (jobs.length === 0) return undefined;
   const byId = new Map(jobs.map((job) => [job.id, job]));
@@ -13,7 +16,7 @@ export function usedIdsOf(specs: readonly NewQueueJob[], jobs: readonly Job[]): 
   return usedIdsAmong(compared, (id) => byId.get(id)?.fingerprint);
 }
 
-/** Throws if `add` must refuse `specs`. Returns the cancelled jobs that they replace. */
+/** Throws if `add` must refuse the new jobs (`specs`). Otherwise returns the cancelled jobs that they replace. */
 export function admit(specs: readonly NewQueueJob[], existing: readonly Job[]): Job[] {
   if (existing.length === 0) return [];
   const replacing = new Set(specs.filter((spec) => spec.replacesCancelled).map(({ id }) => id));
@@ -24,6 +27,6 @@ export function admit(specs: readonly NewQueueJob[], existing: readonly Job[]): 
   return former.filter(({ stage }) => stage === 'cancelled');
 }
 
-/** The ids of the jobs that `admit` must be given if they exist. */
+/** Returns the ids to look up before calling `admit`. The jobs that are found are its `existing` argument. */
 export const idsToAdmit = (specs: readonly NewQueueJob[]): string[] =>
   specs.filter((spec) => spec.replacesCancelled || spec.fingerprint !== undefined).map(({ id }) => id);

@@ -4,7 +4,10 @@ import { endingIn, isCancelled, keyRangeOf, positionIn, termsText } from '../sup
 import type { Job } from './job.ts';
 import type { QueueModel } from './queue-model.ts';
 
-/** Returns undefined if the job is skipped. */
+/**
+ * Returns the job with its search terms added. Returns undefined if the job already has terms, has expired, or
+ * disagrees with `phase` about whether it is cancelled.
+ */
 export function indexed(job: Job, { terms, phase }: UnindexedJob): Job | undefined {
   if (job.terms !== undefined || job.stage === 'expired') return undefined;
   if ((job.stage === 'cancelled') !== isCancelled(phase)) return undefined;

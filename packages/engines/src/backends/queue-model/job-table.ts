@@ -22,16 +22,16 @@ export interface JobRange {
  */
 export interface JobTable {
   isPaused: boolean;
-  /** Returns a positive integer that is greater than any that it has returned for a job that still exists. */
+  /** Returns the next position, a positive integer. It is greater than the positions of all jobs that still exist. */
   nextPosition(): number;
   get(id: string): Job | undefined;
-  /** Inserts or replaces a record. The job keeps its payload and result, except those that are in `values`. */
+  /** Inserts or replaces a job's record. The payload and the result change only if `values` has them. */
   put(job: Job, values?: JobValues): void;
   /** Reads the payload or the result of a job. */
   value(id: string, name: keyof JobValues): string | undefined;
   /** Adds the next record to a list of a job. */
   putRecord(id: string, list: JobList, position: number, record: string): void;
-  /** Deletes the records of a list before a position. */
+  /** Deletes the records of a job's list whose positions are below `before`. */
   dropRecords(id: string, list: JobList, before: number): void;
   /** Reads a record that exists. */
   record(id: string, list: JobList, position: number): string;
@@ -48,15 +48,18 @@ export interface JobTable {
 
 export interface JobValues {
   readonly data?: string | undefined;
-  /** Null deletes it. */
+  /** Null deletes the stored result. Undefined leaves it unchanged. */
   readonly result?: string | null | undefined;
 }
 
 export const turnPrefix = (turn: 'line' | 'slot', key: string): string => `${turn}/${encodeURIComponent(key)}/`;
-/** The key is in hexadecimal digits, which the migration of SQLite can produce. */
+/** Encodes a job's key as hexadecimal digits, an encoding that SQLite's migration can also produce in SQL. */
 const keyDigits = (key: string): string => new TextEncoder().encode(key).toHex();
 export const idlePrefix = (key: string): string => `idle/${keyDigits(key)}/`;
-/** A dead letter has no dedupe key, so that index lists it under its key. No {@link dedupePrefix} starts like this. */
+/**
+ * The prefix under which the `dedupe` index lists the dead letters of a key. Dead letters have no dedupe key, so that
+ * index is free for this use. No {@link dedupePrefix} starts with `#`.
+ */
 export const deadPrefix = (key: string): string => `#${keyDigits(key)}/`;
 export const dedupePrefix = (key: string): string => `${encodeURIComponent(key)}/`;
 
@@ -82,7 +85,10 @@ export function indexKeys(job: Job): Record<JobIndex, string | undefined> {
   };
 }
 
-/** The keys with a prefix whose remainder lies in `[from, to)`. A tilde sorts after every remainder. */
+/**
+ * Returns the range of index keys that consist of `prefix` and a suffix in `[from, to)`. The defaults cover all
+ * suffixes, because `~` sorts after them.
+ */
 export const rangeOf = (index: JobIndex, prefix: string, from: string = '', to: string = '~'): JobRange => ({
   index,
   from: prefix + from,

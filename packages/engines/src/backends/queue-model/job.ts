@@ -4,7 +4,10 @@ import { PRIORITY_MAX, type StoredQueueJob } from '../../ports/queue-store.ts';
 import { entryOf, type JobEnding, keysOf, phaseOf } from '../support/job-index.ts';
 import { isFinished, type JobStage, publicState } from '../support/queue-stages.ts';
 
-/** Positions are hexadecimal numbers of equal length. The payload and the result are stored apart from the record. */
+/**
+ * A job's record, without its payload and result, which are stored separately. The positions `seq` and `place` are
+ * hexadecimal numbers of a fixed length, so they sort as strings.
+ */
 export interface Job {
   readonly id: string;
   /** The position at which it was added. */
@@ -13,11 +16,11 @@ export interface Job {
   readonly place: string;
   readonly stage: JobStage;
   readonly added: number;
-  /** When it may run, when its claim expires, or when it finished. */
+  /** When a waiting job may run, when a running job's claim expires, or when a finished job finished. */
   readonly due: number;
   /** The length of the payload. */
   readonly size: number;
-  /** The length of the result, once it has completed. */
+  /** The length of the result, once the job has one. */
   readonly resultSize?: number | undefined;
   readonly priority: number;
   readonly attempt: number;
@@ -38,14 +41,14 @@ export interface Job {
   readonly journal?: number | undefined;
   readonly inbox?: number | undefined;
   readonly version?: number | undefined;
-  /** Set if its id was derived from a name. */
+  /** Set if the application chose the job's id. */
   readonly named?: true | undefined;
   readonly fingerprint?: string | undefined;
-  /** The number and the size of the signals in its inbox, and whether that refuses further ones. */
+  /** The number and total size of the signals in the inbox. `closed` is set if the inbox refuses further signals. */
   readonly signals?: number | undefined;
   readonly signalBytes?: number | undefined;
   readonly closed?: true | undefined;
-  /** The number of records that its output has had. */
+  /** The number of records ever appended to the job's output, including those that have been dropped. */
   readonly output?: number | undefined;
   /** For each list, the position of the first record that has not been dropped. */
   readonly journalFrom?: number | undefined;
@@ -70,14 +73,17 @@ const NO_KEYS: readonly string[] = [];
 export const termKeys = (job: Job | undefined): readonly string[] =>
   job?.terms === undefined ? NO_KEYS : keysOf(indexEntryOf(job));
 
-/** Whether two versions of a job have the same {@link termKeys}. */
+/** Whether `a` and `b`, the records of one job before and after a change, have the same {@link termKeys}. */
 export const haveSameTerms = (a: Job | undefined, b: Job | undefined): boolean =>
   a?.terms === b?.terms && (a?.terms === undefined || phaseOf(a.stage, a.ending) === phaseOf(b!.stage, b!.ending));
 
-/** Sorts higher priorities first. */
+/** The part of an index key that encodes a priority. Higher priorities sort first. */
 export const rankKey = (priority: number): string => hex(PRIORITY_MAX - priority, 3);
 
-/** The claimable jobs of each version are a range of their stage. This prefix sorts after any {@link rankKey}. */
+/**
+ * Starts the {@link claimOrder} of a job that has a version, so that each version is one range of the index. It sorts
+ * after any {@link rankKey}, and so after all jobs without a version.
+ */
 const VERSIONED = 'v';
 const VERSION_DIGITS = 13;
 const versionKey = (version: number | undefined): string =>
@@ -91,11 +97,14 @@ export const claimOrder = ({ version, priority, place }: Job): string =>
 export const withoutVersion = (order: string): string =>
   order.startsWith(VERSIONED) ? order.slice(VERSIONED.length + VERSION_DIGITS) : order;
 
-/** Returns a position after all claimable jobs with the version and priority of the one at `order`. */
+/**
+ * Returns an index position just past all claimable jobs that have the same version and priority as the job at `order`,
+ * which is a {@link claimOrder}.
+ */
 export const beyondRank = (order: string): string =>
   `${order.slice(0, (order.startsWith(VERSIONED) ? versionKey(0).length : 0) + rankKey(0).length)}~`;
 
-/** Compares claimable jobs, whatever their versions. */
+/** Sorts claimable jobs by descending priority and then by place. It ignores their versions. */
 export const byUrgency = (a: Job, b: Job): number => b.priority - a.priority || (a.place < b.place ? -1 : 1);
 
 /** The positions from `from` up to, but not including, `to`. */
@@ -104,7 +113,7 @@ export interface Span {
   readonly to: string;
 }
 
-/** The positions of the claimable jobs without a version, and of those with each of `versions`. */
+/** Returns the index ranges that a claim scans: one for the jobs without a version, and one for each of `versions`. */
 export const versionSpans = (versions: readonly number[] = []): Span[] => [
   { from: '', to: VERSIONED },
   ...versions.map((version) => ({ from: versionKey(version), to: `${versionKey(version)}~` })),
@@ -126,7 +135,11 @@ export function weightOf(job: Job, valueMaxBytes?: number): number {
   return values + (job.options?.length ?? 0) + (job.progress?.length ?? 0) + (job.error?.length ?? 0);
 }
 
-/** @param values Undefined if they are left out. */
+/**
+ * Converts a job's record to the form that `QueueStore.get` returns.
+ *
+ * @param values The payload and the result. Pass undefined to return the job without them, as `isAbridged`.
+ */
 export function storedOf(
   job: Job,
   values: Pick<StoredQueueJob, 'data' | 'result'> | undefined,

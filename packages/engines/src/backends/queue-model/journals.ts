@@ -16,7 +16,10 @@ import { rangeOf, turnPrefix } from './job-table.ts';
 import type { QueueModel } from './queue-model.ts';
 import { type Moment, reopened, scheduled } from './transitions.ts';
 
-/** Returns undefined if the write is refused, and the job itself if the position is taken. */
+/**
+ * Returns the job's record after a write to its journal, or undefined if the write is refused. Returns `job` unchanged
+ * if the journal already has a record at that position.
+ */
 export function appended(job: Job, { claimId, position, lastRead, closesInbox }: JournalWrite): Job | undefined {
   const length = job.journal ?? 0;
   if (job.claim !== claimId || job.cancelling || position > length) return undefined;
@@ -41,7 +44,7 @@ export const inboxStateOf = ({ stage, closed, signals = 0, signalBytes = 0 }: Jo
   signalBytes,
 });
 
-/** Returns undefined if the write is refused. */
+/** Returns the job's record after a write to its inbox, or undefined if the write is refused. */
 export function posted(before: Job, write: InboxWrite, at: Moment): Job | undefined {
   const state = inboxStateOf(before);
   if (!isStored(inboxResultOf(state, write))) return undefined;
@@ -54,7 +57,10 @@ export function posted(before: Job, write: InboxWrite, at: Moment): Job | undefi
   return job.stage === 'delayed' && (isUrgent || job.started !== undefined) ? scheduled(job, at.now, at) : job;
 }
 
-/** Returns the job as it is afterwards, and whether the record is new. */
+/**
+ * Appends a record to a job's journal. Returns the updated job, or undefined if the write is refused. `isNew` is false
+ * if the journal already had a record at that position.
+ */
 export function append({ table }: QueueModel, write: JournalWrite): { job: Job; isNew: boolean } | undefined {
   const { id, position, record, lastRead } = write;
   const before = table.get(id);

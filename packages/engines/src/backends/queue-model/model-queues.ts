@@ -66,8 +66,9 @@ export abstract class ModelQueues<Tx = never> implements QueueStore<Tx> {
   exchange(queue: string, settlements: readonly QueueSettlement[], claim?: QueueClaimRequest): Promise<QueueExchange> {
     return this.write(queue, (model) => {
       const exchange = model.exchange(settlements, claim);
-      // A worker that claims takes the jobs that it has unblocked, unless they have another version. A worker that does
-      // not claim may have made room for other workers, so those are woken.
+      // Decides whether to wake other workers. A worker that also claims takes the jobs that its settlements have
+      // unblocked, so no wake-up is needed unless its claim is limited to `versions`. Settlements without a claim may
+      // have unblocked jobs that this worker will not take.
       if (claim?.versions === undefined) model.hasQueued = claim === undefined && settlements.length > 0;
       return exchange;
     });
@@ -191,7 +192,10 @@ export abstract class ModelQueues<Tx = never> implements QueueStore<Tx> {
     return this.#queued.listen(queue, signal);
   }
 
-  /** A store that other processes share must override this with a stream that hears them, or that never yields. */
+  /**
+   * Announces the jobs that this store object finishes. If other processes share the store, the subclass must override
+   * it with a stream that also reports their jobs, or that never yields.
+   */
   async *endings(queue: string, signal: AbortSignal): AsyncGenerator<void, void> {
     yield;
     yield* this.#finished.listen(queue, signal);

@@ -2,7 +2,8 @@
  * The rules of a job queue, as synchronous operations on a {@link JobTable}. `transitions.ts` has the rules for one
  * job, and this file those that involve several: the order of claims, the slots of keys, duplicates and retention.
  *
- * It reads no clock and does no I/O of its own. Stores that cannot run it are compared with it on random operations.
+ * The model reads no clock and does no I/O. Tests compare the stores that cannot run it, such as the SQL and Redis
+ * stores, with the model on random operations.
  */
 
 import type { JobCondition } from '../../ports/job-condition.ts';
@@ -40,7 +41,7 @@ const bySeq = (a: Job, b: Job): number => (a.seq < b.seq ? -1 : 1);
 export class QueueModel extends QueueReader {
   /** Whether this call has finished a job. */
   hasFinished = false;
-  /** Whether this call has queued a job, so that idle workers should look. */
+  /** Whether this call has made a job waiting or delayed, in which case idle workers should be woken. */
   hasQueued = false;
   /** The keys whose free slots must be assigned before the call ends. */
   readonly #touchedKeys = new Set<string>();
@@ -158,7 +159,7 @@ export class QueueModel extends QueueReader {
     return { now: this.now, wallMs: this.wallMs, position: hex(this.table.nextPosition(), POSITION_DIGITS) };
   }
 
-  /** Stores the result of a transition, if it has one. `assignSlots` must follow. */
+  /** Stores `after`, the result of a transition, unless it is undefined. Call `assignSlots` afterwards. */
   save(before: Job | undefined, after: Job | undefined, values?: JobValues): Job | undefined {
     if (after === undefined) return undefined;
     this.table.put(after, values);
@@ -210,7 +211,11 @@ export class QueueModel extends QueueReader {
     return this.change(held, (job, at) => transitions.renewed(job, { id: job.id, claimId }, ttlMs, at));
   }
 
-  /** @param waits Receives for how long each job has been due. */
+  /**
+   * Claims the next jobs.
+   *
+   * @param waits Filled with how long each job has been due, in milliseconds, by job id.
+   */
   #claim(request: QueueClaimRequest, waits: Map<string, number>): Job[] {
     const { acceptsSuspect, runningMax, versions } = request;
     const room = runningMax === undefined ? CLAIM_MAX : runningMax - this.table.count(inStage('running'), runningMax);

@@ -48,7 +48,10 @@ export class QueueReader {
     return next.length === 0 ? undefined : Math.max(0, Math.min(...next.map(({ due }) => due)) - this.now);
   }
 
-  /** The time until a worker has something to do. */
+  /**
+   * Returns the milliseconds until a worker has work: a job to claim or to maintain for a `queue` query, or an old job
+   * to delete for a `retention` query.
+   */
   answer(query: DueQuery & { readonly kind: 'queue' | 'retention' }): number {
     if (query.kind === 'queue') {
       const hasJob = (stage: 'ready' | 'suspect'): boolean => this.claimable(stage, query.versions, 1).length > 0;
@@ -67,7 +70,7 @@ export class QueueReader {
     return lists.length === 1 ? lists[0]! : lists.flat().sort(byUrgency).slice(0, limit);
   }
 
-  /** Looks at the first job of each stage, version and priority. */
+  /** How long the longest-waiting job has been due. It reads only the first job of each stage, version and priority. */
   get waitingMs(): number {
     let since = this.now;
     for (const stage of WAITING_STAGES)
@@ -164,7 +167,7 @@ export class QueueReader {
     return [...new Set(ids)].flatMap((id) => this.table.get(id) ?? []);
   }
 
-  /** The jobs of a stage that are in a state. */
+  /** The index range of the jobs in `stage` that have the public `state`. A `delayed` job that is due is `waiting`. */
   #range(stage: JobStage, state: QueueJobState): JobRange {
     if (stage !== 'delayed') return inStage(stage);
     return state === 'delayed' ? inStage(stage, timeKey(this.now + 1)) : dueBy(stage, this.now);

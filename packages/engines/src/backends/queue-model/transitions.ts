@@ -24,7 +24,7 @@ export interface Moment {
   readonly position: string;
 }
 
-/** Puts an unfinished job where it has to wait next. */
+/** Moves an unfinished job to the stage in which it waits: `delayed`, `blocked`, `ready` or `suspect`. */
 export function scheduled(job: Job, due: number, { now, position }: Moment): Job {
   const isDue = due <= now;
   const waiting = { ...job, due, place: position, claim: undefined };
@@ -41,7 +41,7 @@ const dueAt = (
   { now, wallMs = now }: Moment,
 ): number => now + Math.ceil(Math.max(delayMs, runAtMs - wallMs));
 
-/** Takes the slot from a job that is put off, unless its key is ordered. */
+/** Frees the slot of a job that is being delayed. A job with an ordered key keeps its slot. */
 const withoutSharedSlot = (job: Job): Job => (job.limit > 1 ? { ...job, turn: undefined } : job);
 
 const finished = (job: Job, stage: FinishedJobState, { now, position }: Moment): Job => ({
@@ -54,7 +54,7 @@ const finished = (job: Job, stage: FinishedJobState, { now, position }: Moment):
   dedupe: undefined,
 });
 
-/** The fields that are stored below, or that the callers act on. */
+/** Makes the compiler report a new field of `NewQueueJob`. `created` or its callers must handle each field. */
 type StoredJob = EveryField<
   NewQueueJob,
   | 'id'
@@ -93,8 +93,8 @@ export function created(spec: StoredJob, at: Moment): Job {
     turn: undefined,
     dedupe: spec.dedupeKey,
     claim: undefined,
-    // The unset fields are listed, because a spread that adds a property is several times slower than one that replaces
-    // it.
+    // The unset fields are listed, because transitions copy the job with a spread. A spread that adds a property is
+    // several times slower than one that replaces a property.
     started: undefined,
     progress: undefined,
     error: undefined,
@@ -126,7 +126,7 @@ export function claimed(
   };
 }
 
-/** Returns undefined unless the job is running under this claim. Only a running job has a `claim`. */
+/** Extends a claim. Returns undefined unless the job is running under it. Only a running job has a `claim`. */
 export function renewed(job: Job, claim: QueueClaim, ttlMs: number, { now }: Moment): Job | undefined {
   if (job.claim !== claim.claimId) return undefined;
   const { progress = job.progress, options = job.options } = claim;
@@ -146,7 +146,10 @@ const restarted = (job: Job, { data, journalFrom, inboxFrom, signals }: JobResta
 export const restartOf = (settlement: QueueSettlement): JobRestart | undefined =>
   settlement.kind === 'release' ? settlement.restart : undefined;
 
-/** Returns the record that a settlement adds to the journal of a job, unless its position is taken. */
+/**
+ * Returns the record that a release appends to the job's journal. Returns undefined if there is none, or if the
+ * journal's length is not the one that the settlement expects.
+ */
 export const recordOf = (job: Job, settlement: QueueSettlement): string | undefined =>
   settlement.kind === 'release' && (job.journal ?? 0) === settlement.follows?.journal ? settlement.record : undefined;
 
@@ -187,7 +190,7 @@ export function settled(before: Job, settlement: QueueSettlement, at: Moment): J
 
 const isQueued = ({ stage }: Job): boolean => stage !== 'running' && !hasEnded(stage);
 
-/** Returns its dedupe key to a job that was released before it started. The caller checks that the key is free. */
+/** Restores the dedupe key of a job that was released before it started. The caller checks that the key is free. */
 export const withDedupeKey = (job: Job, dedupe: string): Job | undefined =>
   isQueued(job) && job.attempt === 0 ? { ...job, dedupe } : undefined;
 
@@ -200,7 +203,7 @@ export function updated(before: Job, { priority = before.priority, due }: QueueJ
   return job.due > at.now ? scheduled(job, next, at) : job;
 }
 
-/** Promotes a delayed job or ends a claim, if its time has come. */
+/** Applies the passing of time: a delayed job that is due leaves `delayed`, and an expired claim ends as a crash. */
 export function advanced(job: Job, at: Moment): Job | undefined {
   if (job.due > at.now) return undefined;
   if (job.stage === 'delayed') return scheduled(job, job.due, at);
@@ -230,7 +233,10 @@ export const cancelledUnclaimed = (job: Job, result: string, at: Moment): Job | 
 /** Whether the job has been asked to stop, and its claim has not ended yet. */
 export const isStopping = (job: Job): boolean => job.stage === 'running' && job.cancelling === true;
 
-/** Returns what is left of a job whose id outlives it, or undefined if the job is deleted entirely. */
+/**
+ * Reduces a completed job with a chosen id to the record that keeps its id in use. Returns undefined if retention
+ * deletes the job entirely.
+ */
 export function expired(job: Job, { keepIdsMs }: QueueRetention): Job | undefined {
   if (job.stage !== 'completed' || !job.named || keepIdsMs === undefined) return undefined;
   const { id, seq, place, added, due, fingerprint } = job;
@@ -241,7 +247,7 @@ export function expired(job: Job, { keepIdsMs }: QueueRetention): Job | undefine
 export const redriven = (job: Job, at: Moment): Job | undefined =>
   job.stage === 'dead' ? scheduled({ ...job, attempt: 0, crashes: 0 }, at.now, at) : undefined;
 
-/** The caller checks the payload, and replaces the values. */
+/** Makes a finished job wait again. The caller checks the old payload, stores the new one, and deletes the result. */
 export function reopened(job: Job, { data, version = job.version }: JobReopening, at: Moment): Job | undefined {
   if (!isFinished(job.stage)) return undefined;
   const open: Job = {
@@ -259,7 +265,10 @@ export function reopened(job: Job, { data, version = job.version }: JobReopening
   return scheduled(open, at.now, at);
 }
 
-/** Gives a job that has not started the delay and size of its duplicate. */
+/**
+ * Applies a debounce: the existing job `twin` takes the due time, options and payload size of `duplicate`. It is not
+ * delayed beyond `waitMaxMs` after it was added. Returns undefined if `twin` no longer has the dedupe key.
+ */
 export function debounced(twin: Job, duplicate: Job, at: Moment, waitMaxMs: number = Infinity): Job | undefined {
   if (twin.dedupe !== duplicate.dedupe) return undefined;
   const job = { ...twin, size: duplicate.size, options: duplicate.options };

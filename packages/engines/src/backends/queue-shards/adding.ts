@@ -1,6 +1,7 @@
 /**
- * Adds jobs to the shards of a queue. A job goes to the shard of its key, or else to the home of its chosen id or
- * dedupe key. If those two differ, a forwarding record at the home keeps other jobs from taking the same identity.
+ * Adds jobs to the shards of a queue. A job's identity, which is its chosen id or dedupe key, selects a home shard. A
+ * job with a key goes to the shard of that key, and any other job to its home. If a job is not in its home shard, a
+ * forwarding record there keeps other jobs from taking the same identity.
  */
 
 import { type AddedIds, DEBOUNCE_KEY_PREFIX, type NewQueueJob } from '../../ports/queue-store.ts';
@@ -19,11 +20,11 @@ interface Entry {
   readonly job: NewQueueJob;
   readonly shard: number;
   readonly identity: Identity | undefined;
-  /** The home of its identity, or else its own shard. */
+  /** The home shard of the job's identity. For a job without an identity, it equals `shard`. */
   readonly home: number;
   /** The version of a forwarding record that has turned out to be out of date. */
   replaces?: string | undefined;
-  /** Set once its home has accepted its reservation. */
+  /** Set once the home shard has accepted the reservation of the job's identity. */
   isReserved?: boolean;
   /** Set once the job is stored or has proved to be a duplicate. */
   outcome?: { readonly id: string | undefined };
@@ -37,7 +38,8 @@ function entryOf(shards: ShardSet, job: NewQueueJob): Entry {
       ? undefined
       : (`dedupe ${dedupeKey}` as const);
   const home = identity && shards.homeOf(identity);
-  // The jobs that share the key of a debounce also share their home.
+  // A debounce's hidden key is derived from its dedupe key. So all jobs with that key have one home, and can stay
+  // there.
   const shard =
     key === undefined || key.startsWith(DEBOUNCE_KEY_PREFIX) ? (home ?? shards.ofId(id)) : shards.ofKey(key);
   const keepsId = isNamed || shard === shards.ofId(id);
@@ -50,12 +52,12 @@ const homesOf = (entries: readonly Entry[]): number[] => entries.map(({ home }) 
 const shardsOf = (entries: readonly Entry[]): number[] => entries.map(({ shard }) => shard);
 const jobsOf = (entries: readonly Entry[]): NewQueueJob[] => entries.map(({ job }) => job);
 
-/** One call of `add`. It is atomic within each shard, and so for each key. */
+/** One call of `add`. It is atomic only within each shard. All jobs of a key are in the same shard. */
 export class ShardedAdd {
   readonly #shards: ShardSet;
   readonly #entries: readonly Entry[];
   readonly #deadline: number;
-  /** The ids that the shards have refused. */
+  /** The ids that a shard has refused because they are in use, each with its stored fingerprint. */
   readonly #used = new Map<string, string>();
   #token: string | undefined;
 
@@ -69,7 +71,7 @@ export class ShardedAdd {
     const entries = this.#entries;
     const displaced = entries.filter(isDisplaced);
     let open = entries;
-    // The probe of a debounce changes its twin.
+    // Reserving can already change the queue: if a debounce has a twin in another shard, `#probe` replaces its payload.
     let mayHaveAdded = displaced.some(({ job }) => job.replaces);
     try {
       if (displaced.length > 0) await this.#reserve(displaced);
@@ -80,7 +82,8 @@ export class ShardedAdd {
       await this.#shards.toEach(open, shardsOf(open), (name, own) => this.#store(name, own));
     } catch (error) {
       if (this.#used.size === 0) throw error;
-      // Later calls would otherwise wait for these reservations. A record without a job is replaced or deleted.
+      // Ends the reservations, or later calls would wait for them. That leaves records without a job, which the next
+      // sender replaces or maintenance deletes.
       await this.#endReservations(displaced.filter(({ isReserved }) => isReserved));
       throw new UsedIdsError(this.#used, mayHaveAdded);
     }
@@ -88,7 +91,10 @@ export class ShardedAdd {
     return entries.map(({ outcome }) => outcome!.id);
   }
 
-  /** Rejects before any shard has stored a job if another would refuse an id. */
+  /**
+   * Compares the fingerprints of the jobs with those stored for their ids, and rejects if one differs. It runs before
+   * any job is stored, so that one shard does not store jobs while another refuses the call.
+   */
   async #compare(entries: readonly Entry[]): Promise<void> {
     const shards = this.#shards;
     const { store } = shards;
@@ -124,11 +130,14 @@ export class ShardedAdd {
     }
   }
 
-  /** Resolves when each job either may be stored in its shard, or is a duplicate of a job in another. */
+  /**
+   * Reserves the identities in their home shards. When it resolves, each job either may be stored, or has an `outcome`
+   * because it is a duplicate of a job in another shard.
+   */
   async #reserve(entries: readonly Entry[]): Promise<void> {
     const shards = this.#shards;
     for (let left = entries, round = 0; left.length > 0; round++) {
-      // The first round finds the records that are out of date, and the second replaces them.
+      // The first round finds outdated records, and the second replaces them. Further rounds wait for another sender.
       if (round > 1) await this.#pause();
       const found = await shards.map(left, homesOf(left), (home, own) => shards.store.reserve(home, this.#writes(own)));
       for (const [at, entry] of left.entries()) entry.isReserved = found[at] === undefined;
@@ -154,7 +163,10 @@ export class ShardedAdd {
     }
   }
 
-  /** A sender that stalls can lose its reservation to another. Its job is then the duplicate, and is withdrawn. */
+  /**
+   * Confirms the reservations of jobs that are now stored. A sender that stalls can lose its reservation to another
+   * sender. If its job has a chosen id, that job is then a duplicate, and is cancelled and deleted.
+   */
   async #confirm(entries: readonly Entry[]): Promise<void> {
     const shards = this.#shards;
     const { store } = shards;
@@ -165,7 +177,7 @@ export class ShardedAdd {
       await store.queues.cancel(name, ids);
       await store.queues.delete(name, ids);
     });
-    // The caller's next attempt is compared with the other job.
+    // A retryable error makes the caller add the job again, which compares its fingerprint with the other sender's job.
     if (late.some(({ job }) => job.fingerprint !== undefined)) throw this.#contended();
     for (const entry of late) entry.outcome = { id: undefined };
   }

@@ -8,12 +8,12 @@ import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { locate } from './forwards.ts';
 import { allOf, grouped, type ShardSet } from './shard-set.ts';
 
-/** A shard that fills every claim is left after this time. */
+/** A round moves on to the next shard after this time, even if the current shard still has jobs. */
 const VISIT_MS = 20;
 const ATTEMPTS_REMEMBERED = 1000;
 const HELD_REMEMBERED = 100_000;
 
-/** One attempt of a claim, and the shard that it has asked last. */
+/** One attempt of a claim request. `shard` is where it was sent last. */
 interface Attempt {
   shard: number | undefined;
 }
@@ -22,11 +22,14 @@ export class ShardedClaims {
   readonly #shards: ShardSet;
   /** The shard of each job that this process has claimed, by job id. */
   readonly #held = new LruMap<number>(HELD_REMEMBERED);
-  /** The latest attempt of each claim, by claim id. A repeat must start where that attempt may have claimed jobs. */
+  /**
+   * The latest attempt of each claim, by claim id. A repeated claim must start in the shard that this attempt asked
+   * last, because it may already hold jobs there.
+   */
   readonly #attempts = new LruMap<Attempt>(ATTEMPTS_REMEMBERED);
   /** When each shard needs maintenance, as far as is known. */
   readonly #dueAt: number[];
-  /** The shards that this round has not left yet. */
+  /** The shards that remain in the current round. Claims go to the first of them. */
   #round: readonly number[] = [];
   #visitEndsAt: number | undefined;
   /** The next round starts after this shard. */
@@ -46,12 +49,12 @@ export class ShardedClaims {
     return known.map((shard) => shard ?? located.next().value!);
   }
 
-  /** Call it for claims that have ended. */
+  /** Forgets the shard of a job. Call it when the job's claim has ended. */
   forget(id: string): void {
     this.#held.delete(id);
   }
 
-  /** Call it before all shards are maintained. */
+  /** Forgets when the shards need maintenance. Call it before maintaining all of them. */
   forgetDue(): void {
     this.#dueAt.fill(Number.POSITIVE_INFINITY);
   }
@@ -85,7 +88,8 @@ export class ShardedClaims {
   async #claimInNewRound(claim: QueueClaimRequest, attempt: Attempt): Promise<QueueExchange['jobs']> {
     const round = await this.#shardsWithWork(claim);
     for (const [at, shard] of round.entries()) {
-      // The worker has given up on this attempt, and would never run its jobs.
+      // The worker has repeated the claim, so it has abandoned this attempt, and would never run the jobs that it
+      // claims.
       if (this.#attempts.peek(claim.claimId) !== attempt) break;
       this.#round = round.slice(at);
       attempt.shard = shard;

@@ -3,7 +3,10 @@ import type { NewQueueJob } from '../../ports/queue-store.ts';
 import { type ShardSet, sumOf } from './shard-set.ts';
 import type { Identity } from './shard-store.ts';
 
-/** The ids of one lookup that may be missing without a search. The API looks up a generated id in two forms. */
+/**
+ * How many ids of a lookup may be unknown to their home shards before all shards are searched for them. `half` is for
+ * the API, which looks up each id in two forms, of which only one exists (see `storedIdsOf`).
+ */
 export type Missing = 'none' | 'half';
 
 /** Returns the shard of each job. For a job that does not exist, it returns the home of its id. */
@@ -16,7 +19,10 @@ export async function locate(shards: ShardSet, ids: readonly string[], missing: 
   return ids.map((id, at) => found[at] ?? recovered?.get(id) ?? homes[at]!);
 }
 
-/** A failover of the home shard can lose a record whose job survives on another server. This restores the record. */
+/**
+ * Searches all shards for jobs, and restores their forwarding records. A failover of the home shard can lose a record
+ * while its job survives on another server.
+ */
 async function recover(shards: ShardSet, ids: readonly string[]): Promise<Map<string, number>> {
   const pages = await shards.toAll((name) => shards.store.queues.get(name, ids, 0));
   const found = new Map(pages.flatMap((jobs, shard) => jobs.map(({ id }) => [id, shard] as const)));
@@ -24,12 +30,12 @@ async function recover(shards: ShardSet, ids: readonly string[]): Promise<Map<st
     .filter(([id, shard]) => shard !== shards.ofId(id))
     .map(([id, shard]) => ({ identity: `id ${id}` as const, shard, token: '' }));
   const homes = writes.map(({ identity }) => shards.homeOf(identity));
-  // A user that may only read leaves the repair to others.
+  // A failed repair is ignored, because the server may allow this client only to read. Another client will repair it.
   await shards.toEach(writes, homes, (home, own) => shards.store.confirm(home, own)).catch(() => {});
   return found;
 }
 
-/** Checks a page of each shard's records. Returns how many it has deleted. */
+/** Checks one page of each shard's forwarding records, and deletes those whose job is gone. Returns their number. */
 export async function deleteUnusedForwards(shards: ShardSet, which: 'due' | 'all'): Promise<number> {
   const { store } = shards;
   const deleteIn = async (home: string, shard: number): Promise<number> => {
@@ -45,7 +51,7 @@ export async function deleteUnusedForwards(shards: ShardSet, which: 'due' | 'all
   return sumOf(await shards.toAll(deleteIn));
 }
 
-/** A job that is a duplicate of the one with this identity, and would not change it. */
+/** Returns a dummy job with this identity, for `ShardStore.probe`. It finds the existing job without changing it. */
 function probeOf(identity: Identity): NewQueueJob {
   const isNamed = identity.startsWith('id ');
   const value = identity.slice(identity.indexOf(' ') + 1);

@@ -31,7 +31,7 @@ export async function listUnfinished(shards: ShardSet, listing: Listing<QueueJob
   let size = 0;
   for (let shard = Number(first), own = rest; shard < shards.names.length; shard++, own = undefined) {
     const isFull = jobs.length === limit || size > CLAIM_MAX_BYTES;
-    // A full page still looks ahead, so that the last page has no cursor.
+    // If the page is full, the remaining shards are still checked for one job, so that the last page has no cursor.
     const [count, maxBytes] = isFull ? [1, 0] : [limit - jobs.length, valueMaxBytes];
     const page = await shards.store.queues.list(shards.names[shard]!, state, count, own, maxBytes);
     if (isFull && page.jobs.length > 0) return { jobs, next: String(shard) };
@@ -42,7 +42,7 @@ export async function listUnfinished(shards: ShardSet, listing: Listing<QueueJob
   return { jobs, next: undefined };
 }
 
-/** Lists in the order of `range`. The cursor has the position of the last job, and its shard. */
+/** Lists the finished jobs of all shards, merged by finish time. The cursor has the last job's position and shard. */
 export async function listFinished(
   shards: ShardSet,
   listing: Listing<FinishedJobState>,
@@ -52,7 +52,8 @@ export async function listFinished(
   if (cursor !== undefined && !/^\d{1,15} \d{1,15} \d{1,3}$/.test(cursor)) throw invalidCursor(cursor);
   const [timeMs, seq, lastShard] = cursor?.split(' ').map(Number) ?? [];
   const direction = range.isEarliestFirst === true ? -1 : 1;
-  // Equal positions are in the order of their shards.
+  // Jobs with equal positions are listed in the order of their shards. So the shards after the cursor's shard must
+  // include the cursor's own position.
   const startOf = (shard: number): FinishedPosition | undefined =>
     cursor === undefined ? undefined : { timeMs: timeMs!, seq: shard > lastShard! ? seq! + direction : seq! };
   const { items, lastOf, hasMore } = await merge<StoredQueueJob & FinishedPosition>(shards, {

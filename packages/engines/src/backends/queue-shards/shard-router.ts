@@ -15,7 +15,7 @@ import { type ShardedQueue, shardedQueue } from './sharded-queue.ts';
 interface Route {
   readonly shards: ShardSet;
   readonly port: ShardedQueue;
-  /** Checks that the store has this number of shards. */
+  /** Stores the number of shards, or checks it against the stored number, before the first request. */
   readonly isFixed: Precondition;
 }
 
@@ -35,7 +35,8 @@ export class ShardRouter {
       declareShards: (queue, count) => void this.#routeOf(queue, count),
       claimWaiter: (queue, listener) => {
         const waiter = this.#routes.has(queue) ? undefined : store.queues.claimWaiter?.(queue, listener);
-        // A claim cannot wait on several servers, and the worker's first exchange may reveal that the queue has shards.
+        // A claim cannot wait on several servers. The route is checked on each claim too, because the worker's first
+        // exchange may reveal that the queue has shards.
         return waiter && { claim: (...terms) => (this.#routes.has(queue) ? undefined : waiter.claim(...terms)) };
       },
     };
@@ -43,7 +44,7 @@ export class ShardRouter {
     this.queues = viewOf(routed, (name) => own[name as keyof QueueStore] ?? routed[name as keyof QueueStore]);
   }
 
-  /** Answers a query about a queue with the earliest answer of its shards. */
+  /** Answers queries for due work. For a queue with shards, it asks each shard and returns the earliest time. */
   async due(queries: readonly DueQuery[]): Promise<(DueAnswer | undefined)[]> {
     const parts = queries.map((query) => {
       const route = query.kind === 'queue' || query.kind === 'retention' ? this.#routes.get(query.name) : undefined;
@@ -63,7 +64,7 @@ export class ShardRouter {
     const toShards = ({ port, isFixed, shards }: Route, parameters: readonly unknown[]): Promise<unknown> => {
       const result = isFixed.before(port[method] as Send)(...parameters);
       if (method !== 'maintain') return result;
-      // A failover can lose the number while the shards survive on other servers.
+      // Stores the number of shards again, because a failover can lose it while the shards survive on other servers.
       return result.then((hasMore) => this.#fix(shards).then(() => hasMore));
     };
     return (queue, ...parameters) => {
@@ -77,7 +78,12 @@ export class ShardRouter {
     };
   }
 
-  /** @param isStored Whether `count` comes from the store. A user that may only read could not check it again. */
+  /**
+   * Returns the route of a queue with `count` shards, and creates it if necessary.
+   *
+   * @param isStored True if the store has reported `count`. It is then not checked with `fixCount`, which a client with
+   * read-only access could not call.
+   */
   #routeOf(queue: string, count: number, isStored: boolean = false): Route {
     const known = this.#routes.get(queue);
     if (known?.shards.names.length === count) return known;

@@ -80,7 +80,10 @@ export function grouped<Item>(items: readonly Item[], shards: readonly number[])
   return groups;
 }
 
-/** Waits for all requests, so that none overtakes a retry. If only some have failed, the outcome is unknown. */
+/**
+ * Like `Promise.all`, but rejects only after all requests have settled, so that none is still in flight during a retry.
+ * If some have failed and others may have succeeded, the error's outcome is `unknown`.
+ */
 export async function allOf<T>(requests: readonly Promise<T>[]): Promise<T[]> {
   const outcomes = await Promise.allSettled(requests);
   const errors: unknown[] = outcomes.flatMap((outcome) => (outcome.status === 'rejected' ? [outcome.reason] : []));

@@ -16,7 +16,10 @@ export interface Shard {
   readonly count: number;
 }
 
-/** A shard is stored as a queue of its own. Names of the application contain no NUL character. */
+/**
+ * The name under which a shard is stored, as a queue of its own. It cannot collide with the name of an application's
+ * queue, which never contains NUL.
+ */
 export const shardName = ({ queue, index, count }: Shard): string => `${queue}\0${index}\0${count}`;
 
 /** Returns undefined for the name of a whole queue. */
@@ -39,7 +42,7 @@ export interface Forward {
 export interface StoredForward extends Forward {
   /** Changes with every write. Undefined if there is no record, because the job is in the home shard. */
   readonly version?: string | undefined;
-  /** True while the job may still be on its way. That ends with `confirm`, or after a few seconds. */
+  /** True while the sender may still be storing the job. It becomes false with `confirm`, or after a few seconds. */
   readonly isPending?: boolean | undefined;
 }
 
@@ -59,33 +62,42 @@ export interface FinishedPosition {
 
 /** A backend's operations on shards. In each method, `home` and `shard` are the name of a shard. */
 export interface ShardStore {
-  /** The store of the shards themselves. It takes names from {@link shardName} too. */
+  /** The underlying queue store. It also accepts the names from {@link shardName} as queue names. */
   readonly queues: QueueStore;
   due(queries: readonly DueQuery[]): Promise<readonly (DueAnswer | undefined)[]>;
   /**
-   * Permanently stores the number of shards of a queue, unless it has one or is in use without shards. Returns the
-   * number that it has. From then on, `queues` rejects all calls for the whole queue.
+   * Permanently stores the number of shards of a queue, unless a number is already stored or the queue is in use
+   * without shards. Returns the queue's actual number. Once a queue has shards, `queues` rejects all calls under its
+   * plain name.
    */
   fixCount(queue: string, count: number): Promise<number>;
-  /** If that is why `queues` has rejected a call, returns the number of shards. */
+  /** If `queues` has thrown `error` because the queue has shards, returns their number. */
   countIn(error: unknown): number | undefined;
   /** Subscribes to the wake-ups of a shard on its own server, if the backend can. */
   listen(shard: string): void;
-  /** Whether `queues.add` has stored nothing, because the shard has a forwarding record for one of the jobs. */
+  /**
+   * Whether `error` says that `queues.add` stored nothing, because the shard has a forwarding record for one of the
+   * jobs.
+   */
   isForwarded(error: unknown): boolean;
-  /** Treats the duplicates among `jobs` as `queues.add` does, and returns what it would. It stores no new job. */
+  /** Like `queues.add`, with the same result, but stores no new job. Duplicates are still compared and debounced. */
   probe(shard: string, jobs: readonly NewQueueJob[]): Promise<readonly (string | undefined)[]>;
   /**
-   * Stores pending records. If an identity already belongs to another shard, it returns where it is instead. A write
-   * that names the home shard itself only deletes the record that it `replaces`.
+   * Reserves identities, by storing pending forwarding records. For each write, it returns undefined on success, or
+   * where the job is if the identity already belongs to another shard. A write whose `shard` is the home itself stores
+   * no record, and only deletes the one that it `replaces`.
    */
   reserve(home: string, writes: readonly ForwardWrite[]): Promise<readonly (StoredForward | undefined)[]>;
-  /** Reports that the jobs are stored. It restores missing records, and returns false for those of other shards. */
+  /**
+   * Ends reservations after their jobs are stored, and recreates records that are missing. For each write, it returns
+   * false if the identity now belongs to another shard.
+   */
   confirm(home: string, writes: readonly ForwardWrite[]): Promise<readonly boolean[]>;
   /** Returns the shard of each job, or undefined if neither the job nor a record is there. */
   locate(home: string, ids: readonly string[]): Promise<readonly (number | undefined)[]>;
   /**
-   * Returns a page of records whose jobs may have been deleted. A record that stays is returned less and less often.
+   * Returns one page of forwarding records to check for deleted jobs. With `due`, the older a record is, the less often
+   * it is returned.
    */
   forwardsToCheck(home: string, which: 'due' | 'all'): Promise<readonly StoredForward[]>;
   /** Like `queues.list`, for the jobs that follow a position in the order of `range`. */

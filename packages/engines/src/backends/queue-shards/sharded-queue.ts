@@ -9,7 +9,10 @@ import { deleteUnusedForwards, locate, type Missing } from './forwards.ts';
 import { listFinished, listUnfinished } from './listing.ts';
 import { type ShardSet, sumOf } from './shard-set.ts';
 
-/** Wake-ups carry the name of the whole queue, and a backend with shards has no transactions. */
+/**
+ * The members of the port that are not routed to shards. Wake-ups, for example, carry the name of the whole queue. The
+ * `Transactional` ones are not needed, because a backend with shards has no transactions.
+ */
 type Unrouted = 'names' | 'wakeups' | 'endings' | 'outputs' | 'announceReply' | 'declareShards' | 'claimWaiter';
 type Transactional = 'completeWithin' | 'pin' | 'appendWithin' | 'payloadWithin' | 'jobsOfKey' | 'idsWithPrefix';
 
@@ -60,7 +63,8 @@ export function shardedQueue(shards: ShardSet): ShardedQueue {
     },
     async purge(state, limit) {
       const count = await inTurn(shards, limit, (name, left) => queues.purge(name, state, left));
-      // Like an expired job, a forwarding record outlives its job, and no worker may be left to delete it.
+      // Purging expired jobs also deletes unused forwarding records, because no worker may be left to do that.
+      // Returning `limit` tells the caller that more may remain.
       if (state !== 'expired' || count === limit) return count;
       return (await deleteUnusedForwards(shards, 'all')) >= MAINTAIN_MAX ? limit : count;
     },
@@ -97,7 +101,7 @@ export function shardedQueue(shards: ShardSet): ShardedQueue {
   };
 }
 
-/** A limit on the number of finished jobs is divided in proportion to the jobs that each shard has. */
+/** Maintains all shards. `keepMax` and `keepDeadMax` are divided in proportion to each shard's finished jobs. */
 async function maintain(shards: ShardSet, retention: QueueRetention): Promise<boolean> {
   const { queues } = shards.store;
   const { keepMax, keepDeadMax } = retention;
@@ -128,13 +132,16 @@ async function inTurn(
   return count;
 }
 
-/** A queue counts as paused while any shard is, so that an interrupted `pause()` or `resume()` shows. */
+/**
+ * Adds up the counts of all shards. The queue counts as paused while any shard is paused, so that an interrupted
+ * `pause()` or `resume()` is visible.
+ */
 function totalOf(counts: readonly QueueCounts[], limit: number): QueueCounts {
   const totals = STATES.map((state) => [state, Math.min(limit, sumOf(counts.map((each) => each[state])))]);
   return { ...Object.fromEntries(totals), isPaused: counts.some(({ isPaused }) => isPaused) };
 }
 
-/** The page ends with the first read that its shard has not completed. */
+/** Sends each read to its shard, and merges the results. The page ends with the first read that is incomplete. */
 async function load(shards: ShardSet, reads: readonly JournalRead[], targets: readonly number[]): Promise<JournalPage> {
   const results = await shards.map(reads, targets, async (name, own) => {
     const { records, complete } = await shards.store.queues.load(name, own);

@@ -3,14 +3,17 @@ import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.t
 
 /** The most jobs in one claim. */
 export const CLAIM_MAX = 1000;
-/** The jobs of one claim, or of one page of a listing, stop at this size. */
+/** The size limit of all jobs in one claim, or in one page of a listing. The first job may exceed it. */
 export const CLAIM_MAX_BYTES: number = 16 * 2 ** 20;
 /** The most jobs that `maintain` handles for each of its tasks. */
 export const MAINTAIN_MAX = 1000;
 
-/** `maintain` and `purge` delete no further job once they have deleted this many records of lists. */
+/**
+ * One call of `maintain` or `purge` stops deleting jobs once their journals, inboxes and outputs add up to this many
+ * records.
+ */
 export const DELETED_RECORDS_MAX = 5000;
-/** The same for the SQL stores, which serve other clients meanwhile. */
+/** Like `DELETED_RECORDS_MAX`, for the SQL stores. It is higher, because a deletion does not block other clients. */
 export const DELETED_ROWS_MAX = 50_000;
 
 export const jobStopping = (): EngineError =>

@@ -5,8 +5,8 @@ import type { EveryField } from './every-field.ts';
 const STORED = undefined;
 
 /**
- * For each field of a job, a test that the job does not need it, unless the short paths store the field. The compiler
- * requires a row for a new field, which a short path would otherwise drop.
+ * For each field of a job, either `STORED` if the short paths store it, or a test that the job does not use it. The
+ * type requires an entry for each new field, which the short paths would otherwise drop silently.
  */
 const IS_UNUSED: Record<keyof NewQueueJob, ((job: NewQueueJob) => boolean) | typeof STORED> = {
   id: STORED,
@@ -33,7 +33,7 @@ export const isPlainJob = (job: NewQueueJob): boolean => TESTS.every((isUnused) 
 
 export const isOnePlainJob = (jobs: readonly NewQueueJob[]): boolean => jobs.length === 1 && isPlainJob(jobs[0]!);
 
-/** The fields that the short paths handle or can do without. */
+/** The fields of a completion that the short paths either handle or can safely ignore. */
 type BareField = 'kind' | 'id' | 'claimId' | 'isPinned' | 'isDiscarded' | 'hasFailed' | 'payloadDigest';
 type Completion = Extract<QueueSettlement, { kind: 'complete' }>;
 

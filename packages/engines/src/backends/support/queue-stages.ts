@@ -32,8 +32,8 @@ export function retentionOf(
 }
 
 /**
- * The stages of `waiting` jobs. Of `delayed`, only the jobs that are due belong to them. A job moves through them in
- * this order, so a listing that follows it skips none.
+ * The stages that make up the public state `waiting`. In the stage `delayed`, only the jobs that are due count. A job
+ * moves through the stages in this order, so a listing in the same order skips no job.
  */
 export const WAITING_STAGES: readonly JobStage[] = ['delayed', 'blocked', 'suspect', 'ready'];
 

@@ -17,7 +17,7 @@ export interface Companion {
   handler(): OutcomeHandler;
 }
 
-/** The name of an internal queue. If it would be too long, it has a hash of the owner's name. */
+/** Returns the name of a companion queue: `prefix` and the owner's name, or a hash of that name if it is too long. */
 export function companionQueueOf(prefix: string, owner: string): string {
   const name = prefix + owner;
   return new TextEncoder().encode(name).length <= NAME_MAX_BYTES ? name : prefix + HASH_MARK + fingerprintOf([owner]);
@@ -27,7 +27,9 @@ export function companionQueueOf(prefix: string, owner: string): string {
 export class Companions {
   readonly standingBy: Map<string, Set<{ start(): void }>> = new Map();
 
-  /** Called when this process has added a job, which then need not wait for a poll. */
+  /**
+   * Starts the worker of a companion on standby. Called when this process adds a job to it, to save waiting for a poll.
+   */
   wake(queue: string): void {
     for (const standby of this.standingBy.get(queue) ?? []) standby.start();
   }

@@ -8,7 +8,10 @@ import { fingerprintOf } from '../../runtime/fingerprint.ts';
 export const debounceKeyOf = (dedupeKey: string): string =>
   DEBOUNCE_KEY_PREFIX + fingerprintOf([dedupeKey]).slice(0, 24);
 
-/** The dedupe key that is stored for a debounce. The waiting job cannot change its key, so each key has its own. */
+/**
+ * Returns the dedupe key that is stored for a debounce. It includes the job's `key`, so that each key is debounced
+ * separately. A debounce cannot move the waiting job to another key.
+ */
 export const storedDedupeKeyOf = (dedupeKey: string, key: string | undefined): string =>
   key === undefined ? dedupeKey : DEBOUNCE_KEY_PREFIX + fingerprintOf([dedupeKey, key]).slice(0, 24);
 

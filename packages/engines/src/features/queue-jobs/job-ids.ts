@@ -18,9 +18,9 @@ const COUNTER_START_MAX = 2 ** 15;
  * A generated id has the time, a counter and 48 random bits. The counter starts at a random value in each tick, which
  * makes collisions between processes rarer.
  *
- * Its last digit comes first, so the ids of one process form 16 ascending sequences. A batch of jobs is then a few
- * ranges of an index. With one sequence, jobs that run together would share a page of it, and serializable transactions
- * that complete them would conflict on PostgreSQL.
+ * The counter's last hexadecimal digit is stored first, so the ids of one process form 16 ascending sequences. A batch
+ * of jobs is then a few ranges of an index. With a single sequence, jobs that run together would share an index page,
+ * and serializable transactions that complete them would conflict on PostgreSQL.
  */
 class JobIds {
   readonly #bytes = new Uint8Array(12);

@@ -1,4 +1,4 @@
-/** The one list of a job's options, and the other calls that accept them. */
+/** The options of a job, and which of them schedules and workflows accept. */
 
 import type { WhenUsedOptions } from '../../runtime/identity.ts';
 import type { Names } from '../../runtime/validation/arguments.ts';
@@ -54,7 +54,7 @@ export interface QueueJobOptions extends QueueDelay, WhenUsedOptions {
 /** A schedule, `workflow.start()` and `wf.child()` each add jobs, and accept some of their options. */
 type Caller = 'schedule' | 'start' | 'child';
 
-/** `queue.add()` accepts every option. The compiler requires a row for each. */
+/** For each option, the callers that accept it besides `queue.add()`. The compiler requires a row for each option. */
 const CALLERS = {
   id: [],
   whenUsed: ['start'],

@@ -22,7 +22,7 @@ import type { RequestedJob, UsedJobIds } from './used-ids.ts';
 
 /** The limit of a payload or a result, as JSON. */
 export const VALUE_MAX_BYTES: number = 2 ** 20;
-/** The limits of one `addMany`, which is a single atomic request. */
+/** The most jobs in one `addMany`, which is a single atomic request. */
 export const BATCH_MAX = 10_000;
 /** The end of the year 9999, which every database can store. */
 const RUN_AT_MAX_MS = 253_402_300_799_000;
@@ -43,15 +43,15 @@ export interface StoredOptions extends Caller {
 }
 
 /**
- * Says that an isolated attempt has begun. It is stored in the job's options, and removed when the attempt ends without
- * a crash.
+ * Records that an isolated attempt has begun, so that the next worker knows of it after a crash. It is stored in the
+ * job's options, and removed when the attempt ends without a crash.
  */
 export interface IsolationNote {
   /** The job's attempts minus its crashes. If that has changed, the job has made progress, and the note is obsolete. */
   readonly attempts: number;
   /** The number of isolated attempts that have started. */
   readonly rounds: number;
-  /** Whether no other work has run beside the latest of them. */
+  /** Whether the latest isolated attempt ran with no other work in its process. */
   readonly isAlone: boolean;
 }
 
@@ -92,6 +92,8 @@ export const addedId = ({ isNamed, options }: NewQueueJob, storedId: string | un
   isNamed ? optionsIn(options).id! : storedId!;
 
 /**
+ * Validates a job's options, and returns the job in the form that a store takes.
+ *
  * @param data The payload as it is stored.
  * @param queue Needed only with the option `id`.
  * @param caller From `WorkHooks.callerOf`, unless the job is one of Quorate's own.
@@ -174,7 +176,7 @@ export function dueOf({
   };
 }
 
-/** A job that is added on behalf of an earlier call keeps the trace of that call. */
+/** Stores `trace` in the options of the jobs. A job that already has the trace of an earlier call keeps that one. */
 export function withTraceContext(jobs: readonly NewQueueJob[], trace: TraceContext): readonly NewQueueJob[] {
   if (!isStorableTrace(trace)) return jobs;
   return jobs.map((job) => ({ ...job, options: JSON.stringify({ trace, ...optionsIn(job.options) }) }));

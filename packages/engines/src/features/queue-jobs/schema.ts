@@ -80,7 +80,10 @@ export function validateSynchronously(
   return outputOf(expectSynchronous(`the ${owner}'s schema`, result, false) as QueueSchemaResult<unknown>, what, owner);
 }
 
-/** A schema rejects a value by returning issues. An exception may come from a service that it has asked. */
+/**
+ * The error for a schema that has thrown. A schema rejects a value by returning issues, so an exception is not a
+ * mismatch. It may come from a service that the schema has called.
+ */
 function schemaFailure(what: string, owner: Owner, cause: unknown): EngineError {
   const message = `the ${owner}'s schema failed while it checked ${what}: ${reasonOf(cause)}`;
   return new EngineError('refused', message, { reason: 'schema-failed', cause });

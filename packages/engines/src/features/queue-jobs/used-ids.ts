@@ -1,4 +1,4 @@
-/** Applies the rule of `runtime/identity.ts` to the jobs whose id the application has chosen. */
+/** Refuses a job whose chosen id is already in use with other content. `runtime/identity.ts` has the rule. */
 import type { AddedIds, NewQueueJob } from '../../ports/queue-store.ts';
 import { UsedIdsError } from '../../ports/used-ids.ts';
 import { asUnknown, EngineError } from '../../runtime/errors/engine-error.ts';
@@ -15,7 +15,7 @@ export const withContent = (
   { whenUsed }: WhenUsedOptions,
 ): RequestedJob => (job.isNamed ? { ...job, fingerprint: storedFingerprint(values, job.key, payload), whenUsed } : job);
 
-/** The comparisons of one queue. */
+/** Compares new jobs of one queue with the jobs that already have their chosen ids. */
 export class UsedJobIds {
   readonly #values: Values;
   readonly #subjectOf: (job: RequestedJob) => string;
@@ -30,7 +30,11 @@ export class UsedJobIds {
     return withRepeat(this.#values, first, repeat, this.#subjectOf);
   }
 
-  /** Calls `add`, and again if the store has refused only repeats. */
+  /**
+   * Calls `add`. The store refuses ids whose stored fingerprint is a different text. If the content is equal after
+   * decoding, or `whenUsed` is `ignore`, the jobs are sent again with the stored fingerprints. Otherwise it throws
+   * `mismatch`.
+   */
   add(jobs: readonly RequestedJob[], add: (jobs: readonly NewQueueJob[]) => Promise<AddedIds>): Promise<AddedIds> {
     if (jobs.every(({ fingerprint }) => fingerprint === undefined)) return add(jobs);
     return add(jobs).catch(async (refusal: unknown) => {

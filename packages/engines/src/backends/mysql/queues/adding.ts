@@ -1,4 +1,7 @@
-/** Adds jobs with `insert`, which locks no key. A debounce locks its twin, so that it cannot start before a commit. */
+/**
+ * Builds the `insert` statements that add jobs. They take no lock on a job's key. A debounce locks its twin, so that
+ * the twin cannot start before the transaction commits.
+ */
 import type { NewQueueJob } from '../../../ports/queue-store.ts';
 import { inLockOrder, mayCollide } from '../../sql/colliding-jobs.ts';
 import type { EveryField } from '../../support/every-field.ts';
@@ -14,15 +17,22 @@ const COLUMNS = `id, queue, priority, job_key, key_slots, dedupe_key, dedupe_ope
 fingerprint, terms, phase, attempt, added_at, due_at, stage, place, turn, hint`;
 
 /**
- * A transaction sees the rows that it has changed, even if they are newer than its snapshot. And the server counts a
- * changed row twice, which tells it from a new one.
+ * The assignment for an existing row that an insert collides with. Changing the row has two purposes. The transaction
+ * can then read it, even if it is newer than the snapshot. And the server counts a changed row twice, so the count
+ * reveals the collision.
  */
 const COUNTED = 'duplicates = duplicates + 1';
 
-/** Overflows if the id has another fingerprint. That undoes the whole statement, and leaves a transaction usable. */
+/**
+ * Like `COUNTED`, but overflows on purpose if the existing row has a different fingerprint. That error undoes the whole
+ * statement, and leaves a transaction usable.
+ */
 const COMPARED = `${COUNTED} + ((~0 + ((fingerprint <> values(fingerprint)) is true)) = 0)`;
 
-/** The assignments for a twin. Each sees the result of those before it. */
+/**
+ * The `on duplicate key update` assignments by which a debounce replaces its twin's payload and due time. Their order
+ * matters, because each assignment sees the results of the earlier ones.
+ */
 function replacedTwin(jobs: readonly NewQueueJob[]): string {
   const limits = jobs.flatMap(({ id, waitMaxMs }) => (waitMaxMs === undefined ? [] : `when '${id}' then ${waitMaxMs}`));
   const limited = dueWithin('values(due_at)', `case values(id) ${limits.join(' ')} end`);
@@ -40,14 +50,14 @@ function replacedTwin(jobs: readonly NewQueueJob[]): string {
 }
 
 /**
- * The dedupe key of a job without one. It sorts after all UTF-8. Null would sort into the index gap that a duplicate
- * locks before the existing job, and the insert would wait there.
+ * The value of the column `dedupe_key` for a job without a dedupe key. It sorts after all UTF-8 text. Null would sort
+ * first, into the index gap that a duplicate's insert locks before its twin, so unrelated inserts would wait.
  */
 const NO_DEDUPE_KEY = Buffer.of(0xff);
 
 const optionalBytes = (text: string | undefined): Buffer | null => (text === undefined ? null : bytes(text));
 
-/** The values from `due_at` to `turn`. A value can refer to the columns before it. */
+/** SQL for a new job's `due_at`, `stage`, `place` and `turn`. In an insert, a value can refer to earlier columns. */
 function placement(job: NewQueueJob, offsetUs: number): string {
   const { delayMs, runAtMs = 0, key, keyConcurrentMax } = job;
   const [stage, place, turn] =
@@ -59,7 +69,10 @@ function placement(job: NewQueueJob, offsetUs: number): string {
 ${ifDue(place, '0')}, ${keyConcurrentMax === 1 ? turn : ifDue(turn, 'null')}`;
 }
 
-/** An upper bound for the SQL of a job apart from its strings, counted like bytes that are sent as hexadecimal. */
+/**
+ * An upper bound for the SQL of one job, apart from its strings. It is half the length of that text, because sizes are
+ * counted in bytes of values, which are sent as two hexadecimal digits each.
+ */
 const ROW_BYTES = 298;
 const LIMIT_BYTES = 32;
 
@@ -70,8 +83,8 @@ export const sizeOfJob = (table: JobTable, job: NewQueueJob): number =>
   bytesIn([job.data, job.options, job.key, job.dedupeKey, job.fingerprint, termsText(job.terms)]);
 
 /**
- * Returns statements of at most `maxBytes` of values each, with their parameters. If `isWithin`, the server rejects
- * them outside a transaction.
+ * Returns the inserts for the jobs, with their parameters. Each has at most `maxBytes` of values. If `isWithin`, the
+ * server rejects them outside a transaction.
  */
 export function insertions(
   table: JobTable,
@@ -83,7 +96,7 @@ export function insertions(
   return parts.map((part) => insertion(table, part, isWithin));
 }
 
-/** The fields that are stored below. */
+/** Makes the compiler report a new field of `NewQueueJob`, which `insertion` must then handle. */
 type StoredJob = EveryField<
   NewQueueJob,
   | 'id'
@@ -110,8 +123,8 @@ function insertion(table: JobTable, part: ReturnType<typeof inLockOrder>, isWith
   const rows = part.map(({ job, offsetUs }, index) => {
     const line = `${job.priority} ${job.key}`;
     const needsHint = job.key !== undefined && !hinted.has(line);
-    // One hint for each key and priority is enough. A job that may be a duplicate may not be inserted, so its hint does
-    // not count.
+    // One hint for each key and priority is enough. A job that may turn out to be a duplicate might not be inserted, so
+    // the next job needs a hint too.
     if (needsHint && !mayCollide(job)) hinted.add(line);
     return `(?, ${isWithin && index === 0 ? ZERO_IF_WITHIN : 0}, ${NOW}, ${placement(job, offsetUs)}, ${needsHint ? hintAt('added_at') : 'null'})`;
   });
@@ -147,7 +160,7 @@ function insertion(table: JobTable, part: ReturnType<typeof inLockOrder>, isWith
 export async function idsAfterInsertion(table: JobTable, jobs: readonly NewQueueJob[]): Promise<[string, string][]> {
   const { query, queue, tables } = table;
   const candidates = jobs.flatMap(({ id, dedupeKey }) => (dedupeKey === undefined ? [] : [[id, dedupeKey]]));
-  // The twin may have started meanwhile.
+  // A claim sets `dedupe_open` to null. The twin may have been claimed since the insert, so both values are tried.
   const twin = (open: string): string => `(select id from ${tables.queueJob} force index (by_dedupe)
 where queue = ? and dedupe_key = dedupe and dedupe_open ${open} order by seq desc limit 1)`;
   const own = `(select id from ${tables.queueJob} where id = wanted)`;

@@ -1,4 +1,4 @@
-/** The ends of a job's lists, as a claim returns them. */
+/** Reads the length and the last record of the journal and the inbox of claimed jobs. */
 import type { ListEnd } from '../../../ports/journal-store.ts';
 import type { ClaimedQueueJob } from '../../../ports/queue-store.ts';
 import { LAST_MAX_BYTES } from '../../support/claimed-lists.ts';
@@ -7,7 +7,7 @@ import type { Tables } from '../schema.ts';
 import { ofLastRecord } from './journals.ts';
 import { HAS_SLOT, IN_LINE } from './transitions.ts';
 
-/** Columns for the current job, without parameters. `keyQueue` is an expression. */
+/** The select list that `listsIn` reads. It adds no parameters. `keyQueue` is an SQL expression for a queue's name. */
 export function listColumns(tables: Tables, keyQueue: string): string {
   const { queueJob } = tables;
   const end = `concat(position + 1, ' ', if(length(record) <= ${LAST_MAX_BYTES}, record, ''))`;
@@ -26,7 +26,7 @@ function endIn(column: unknown): ListEnd {
 
 export function listsIn(row: Row): Pick<ClaimedQueueJob, 'lists'> {
   const [stored, acknowledged] = [endIn(row['inbox_end']), Number(row['inbox'])];
-  // A restart may have dropped the last messages.
+  // A restart of the run may have deleted the last messages. The job's column `inbox` still counts them.
   const inbox = stored.length >= acknowledged ? stored : { length: acknowledged };
   return { lists: { journal: endIn(row['journal_end']), inbox, isWithoutKeyJobs: Number(row['has_key_jobs']) === 0 } };
 }

@@ -41,7 +41,10 @@ const SETTLEMENT_COLUMNS = [
   'new_result',
 ];
 
-/** The candidates that a claim reads in each of its tries, as a multiple of its limit. Other workers take some. */
+/**
+ * How many candidates a claim reads on each try, as a multiple of its limit. It reads more than it needs, because other
+ * workers may claim some of them first.
+ */
 const WINDOWS: readonly number[] = [2, 4, 8];
 const WINDOW_MIN = 16;
 
@@ -60,7 +63,7 @@ function keepsSlot(settlement: QueueSettlement): boolean {
   return settlement.kind === 'release' && !(settlement.yieldsSlot === true && settlement.delayMs > 0);
 }
 
-/** Returns the given claims that meet a condition. */
+/** Selects `columns` from the jobs of these claims that meet `where`. The condition can use the column `claim`. */
 function selectClaims(
   table: JobTable,
   columns: string,
@@ -73,9 +76,9 @@ function selectClaims(
 }
 
 /**
- * Returns the ids of the rejected settlements.
+ * Ends claims. Returns the ids of the jobs whose settlement was rejected.
  *
- * @param request A random id, by which the jobs that this call has changed are recognised.
+ * @param request A random id for this call. It is stored in `settled_by`, to find out which jobs the call has changed.
  */
 export async function settle(
   table: JobTable,
@@ -112,7 +115,7 @@ export async function settle(
       const set = { ...restarted(restart), ...reports };
       if ((await table.update(selection([fullRowOf(each)]), set, { data: restart.data })) === 0) continue;
       count++;
-      // What this leaves behind is never read, and goes with the next restart or with the job.
+      // A failure is ignored. Leftover records are never read, and are deleted by the next restart or with the job.
       await dropRecords(table, [
         { id: each.id, list: 'journal', before: restart.journalFrom },
         { id: each.id, list: 'inbox', before: restart.inboxFrom },
@@ -152,7 +155,7 @@ async function restoreDedupeKeys(table: JobTable, jobs: readonly { id: string; d
   await restoreDedupeKeys(table, jobs.slice(jobs.length >> 1));
 }
 
-/** Skips locked rows, so that one handler's open transaction cannot block the renewal of the other jobs. */
+/** Renews claims. It skips locked rows, so that one handler's open transaction cannot block the other renewals. */
 export async function extend(table: JobTable, claims: readonly QueueClaim[], ttlMs: number): Promise<QueueExtension> {
   for (const rows of inStatements(claims.map(rowOf), bytesIn))
     await table.update(
@@ -208,11 +211,11 @@ export async function claimNext(
     const jobs = job === undefined ? await readClaimed(table, { given, waits }, claim, count) : [job];
     return { jobs, dueInMs: Math.min(dueInMs ?? claim.ttlMs, claim.ttlMs) };
   }
-  // All candidates were locked. This makes the worker come back soon.
+  // On each try, other workers had locked or claimed all candidates. `dueInMs: 0` makes this worker retry soon.
   return { jobs: [], dueInMs: 0 };
 }
 
-/** Returns those of the candidates that the claim has got, in order. */
+/** Reads those of the candidates that the claim has won, in their order. */
 async function readClaimed(
   table: JobTable,
   { given, waits }: Pick<Candidates, 'given' | 'waits'>,
@@ -228,7 +231,10 @@ async function readClaimed(
   return given.rows.flatMap(([seq]) => jobs.get(seq) ?? []);
 }
 
-/** The running jobs are counted after the epoch is read, so the count is not too low while the epoch is unchanged. */
+/**
+ * Returns how many more jobs may run under `runningMax`, and the epoch in which that holds. It reads the epoch before
+ * it counts the running jobs, so the count misses no claim as long as the epoch is unchanged.
+ */
 async function roomFor(table: JobTable, runningMax: number | undefined): Promise<{ room: number; epoch?: number }> {
   if (runningMax === undefined) return { room: CLAIM_MAX };
   const epoch = await table.currentEpoch();
@@ -238,12 +244,14 @@ async function roomFor(table: JobTable, runningMax: number | undefined): Promise
   return { room: Math.max(0, Math.min(CLAIM_MAX, runningMax - Number(rows[0]?.['running']))), epoch };
 }
 
-/** The claimable jobs in order, starting with the suspect, and what each must still meet. */
+/**
+ * The jobs that a claim tries to take, in order, with any suspect first. `where` checks that each is still claimable.
+ */
 interface Candidates extends Pick<Selection, 'given' | 'where'> {
   readonly dueInMs: number | undefined;
-  /** The `waitedMs` of each, by its `seq`. */
+  /** The `waitedMs` of each candidate, by its `seq`. */
   readonly waits?: ReadonlyMap<number, number | undefined> | undefined;
-  /** Set if there is one candidate, which has been read. */
+  /** Set if the only candidate comes from a preview, so that it need not be read after the claim. */
   readonly job?: ClaimedQueueJob;
 }
 

@@ -14,7 +14,7 @@ const IN_STATE: Readonly<Record<QueueJobState, string>> = {
 const until = (column: string, ms: number | undefined): string =>
   ms === undefined ? 'true' : `${column} div 1000 <= ${Math.floor(ms)}`;
 
-/** Narrows an SQL condition on a job's row. */
+/** Extends the SQL condition `where`, so that the job must also meet `condition`. */
 export function meeting(where: string, condition: JobCondition | undefined): string {
   if (condition === undefined) return where;
   const { states, addedUntilMs, finishedUntilMs } = condition;

@@ -1,4 +1,4 @@
-/** Runs a statement that counts in one queue for several queues. */
+/** Merges concurrent counting statements for different queues into one statement. */
 import { mergedReads } from '../../sql/merged-reads.ts';
 import type { Query } from '../client.ts';
 import { ALL, SELECT_BY_KEYS } from '../expressions.ts';

@@ -1,6 +1,6 @@
 /**
- * Finds the jobs that need no `insert`. An insert locks the row that it collides with until its transaction ends, and
- * other adds would wait for that row, each on a connection of its own.
+ * Finds the new jobs that already exist or are duplicates, so that they are not inserted. An insert locks the row that
+ * it collides with until its transaction ends. Other adds would wait for that row, and each would hold a connection.
  */
 
 import type { NewQueueJob } from '../../../ports/queue-store.ts';
@@ -24,7 +24,10 @@ const orLocked = (error: unknown): 'locked' => {
   throw error;
 };
 
-/** Counts the jobs that have these dedupe keys, unless a transaction has locked one or is adding one. Does not wait. */
+/**
+ * Locks and counts the unclaimed jobs that have these dedupe keys. It does not wait, and returns `'locked'` if a
+ * transaction has locked or is adding one of them.
+ */
 export async function lockTwins(table: JobTable, keys: readonly string[]): Promise<number | 'locked'> {
   let count = 0;
   for (const list of inLists(keys)) {
@@ -74,7 +77,10 @@ function refuseUsed(jobs: readonly NewQueueJob[], rows: readonly Row[], mayHaveA
   if (used !== undefined) throw new UsedIdsError(used, mayHaveAdded);
 }
 
-/** Throws a `UsedIdsError` if an insert has failed because of a job that `findExisting` could not see. */
+/**
+ * Call it after an insert has failed. Throws a `UsedIdsError` if the cause is an existing job with another fingerprint,
+ * which `findExisting` could not see.
+ */
 export async function explainFailedInsert(
   table: JobTable,
   jobs: readonly NewQueueJob[],
@@ -84,7 +90,7 @@ export async function explainFailedInsert(
   refuseUsed(jobs, await readIds(table, table, ids, sharedLock(true)), mayHaveAdded);
 }
 
-/** Frees the ids of the cancelled jobs that are being replaced, and returns those that stay in use. */
+/** Frees the ids of the cancelled jobs that are being replaced. Returns the ids of the named jobs that still exist. */
 async function takenIds(
   table: JobTable,
   jobs: readonly NewQueueJob[],
@@ -99,8 +105,8 @@ async function takenIds(
   );
   const former = found.filter(({ id }) => replacing.has(String(id)));
   const unfinished = former.filter(({ stage }) => !hasEnded(String(stage)));
-  // A transaction's snapshot may show a job that has been cancelled since. A locking read sees that too, but holds the
-  // job back until the commit, so it is used only if no other connection is free.
+  // A transaction's snapshot may show a job as unfinished although it has been cancelled since, so the job is read
+  // again on another connection. If none is free, a locking read is used, which blocks the job until the commit.
   const current =
     outside === undefined
       ? unfinished
@@ -117,10 +123,11 @@ async function takenIds(
 }
 
 /**
- * Returns, by the id of each job that exists or is a plain duplicate, the id that stands for it.
+ * Finds the new jobs that need no insert, because their id exists or they are duplicates without a debounce. Returns a
+ * map from the id of each of them to the id of the existing job.
  *
- * @param outside Set in a transaction, to read past its snapshot. Twins then get a shared lock, so that they cannot
- * start before it commits.
+ * @param outside Pass it in a transaction. It reads on another connection, and so sees changes after the snapshot.
+ * Twins then get a shared lock, so that they cannot start before the transaction commits.
  */
 export async function findExisting(
   table: JobTable,
@@ -147,9 +154,9 @@ export async function findExisting(
 }
 
 /**
- * Debounces in a transaction by changing each twin through its primary key. An insert would also lock a gap of the
- * index until the commit, and unrelated adds would wait there. Returns the id of the twin by that of each job that had
- * one.
+ * Applies the debounces of an `add` in a transaction, by updating each twin through its primary key. An insert would
+ * also lock a gap of the index until the commit, which would block unrelated adds. Returns a map from the id of each
+ * new job that had a twin to the twin's id.
  */
 export async function debounceTwins(table: JobTable, jobs: readonly NewQueueJob[]): Promise<Map<string, string>> {
   const byKey = new Map(jobs.filter(({ replaces }) => replaces).map((job) => [job.dedupeKey!, job]));

@@ -1,7 +1,7 @@
 /**
- * Posts messages. No statement can both insert a message and change its job. So the message goes first, under the job's
- * lock. The job's `inbox` is then raised to the new length, which also wakes the job. Only then is the message
- * acknowledged.
+ * Posts messages to the inboxes of jobs. In MySQL, one statement cannot both insert a message and update its job. So
+ * the first statement inserts the message while it locks the job. A second statement acknowledges the message: it
+ * raises the job's column `inbox` to the new length, and wakes the job. Only then does the write count as stored.
  */
 
 import type { JobCondition } from '../../../ports/job-condition.ts';
@@ -18,12 +18,14 @@ import { POSTED } from './transitions.ts';
 
 const ACCEPTS = `(is_late or (stage not in ('completed', 'cancelled') and not (inbox_closed and has_signals)))`;
 
-/** A write that its inbox has room for, with the totals of the signals that the inbox then has. */
+/** A write that fits into its inbox, with its position, and the inbox's signal totals after the write. */
 interface Planned extends InboxWrite {
   readonly position: number;
   readonly signalCount: number;
   readonly signalBytes: number;
-  /** Set if it follows the acknowledged messages directly. The totals are then only its own. */
+  /**
+   * Set by `insertNext`. `signalCount` and `signalBytes` then cover only this write, and are added to the job's totals.
+   */
   readonly isNext?: true;
 }
 
@@ -61,8 +63,9 @@ export async function post(
 }
 
 /**
- * Inserts one message without a read, if its job is unfinished, has room, and has no message that is not acknowledged.
- * An insert can return only one number, so a batch must read its positions.
+ * The short path for a single message, which inserts it without reading the inbox first. Returns undefined unless the
+ * job is unfinished, its inbox has room, and all earlier messages are acknowledged. It does not work for several
+ * messages, because an insert can return only one position.
  */
 async function insertNext(table: JobTable, write: InboxWrite): Promise<Planned | undefined> {
   const { count = 0, sizeBytes = 0, countMax = 0, sizeMaxBytes = 0 } = write.signals ?? {};
@@ -76,9 +79,10 @@ and signal_bytes - dropped_size <= ${sizeMaxBytes - sizeBytes}`;
 }
 
 /**
- * It skips locked jobs, and inserts nothing if a position is taken.
+ * Inserts messages into the inboxes of the `given` jobs. It skips locked jobs, and inserts nothing if any position is
+ * already taken.
  *
- * @param record That of the only job. Otherwise `given` has the records.
+ * @param record The message, if there is only one. Otherwise the messages are in the column `new_record` of `given`.
  */
 async function insert(
   table: JobTable,
@@ -98,7 +102,10 @@ for update skip locked`;
   }
 }
 
-/** Reads the state of the inboxes. Each message that is not acknowledged yet counts as a signal. */
+/**
+ * Reads the state of the inboxes. Messages that are not acknowledged yet are all counted as signals, because the job's
+ * totals do not include them.
+ */
 async function readInboxes(table: JobTable, writes: readonly InboxWrite[], where: string): Promise<Map<string, Row>> {
   const given = byId(writes.map(({ id }) => id));
   const pending = (total: string): string =>
@@ -135,8 +142,8 @@ async function insertMessages(table: JobTable, writes: readonly Planned[], where
 }
 
 /**
- * Raises the jobs' `inbox` to include these messages, and returns the writes for which that holds. It waits only for a
- * job that has been locked since its insert.
+ * Acknowledges inserted messages, by raising their jobs' column `inbox` to include them. Returns the writes that
+ * succeeded. It first skips locked jobs, and then waits for each of those separately.
  */
 async function acknowledge(table: JobTable, writes: readonly Planned[]): Promise<readonly Planned[]> {
   const givenOf = (some: readonly Planned[]): Given => ({
@@ -151,7 +158,7 @@ async function acknowledge(table: JobTable, writes: readonly Planned[]): Promise
       Number(each.isNext === true),
     ]),
   });
-  // The sender of a later message may have acknowledged this one, and has then counted it.
+  // The sender of a later message may already have acknowledged this message, and added it to the totals.
   const total = (column: string, value: string): string =>
     `if(is_next, ${column} + if(inbox < new_length, ${value}, 0), greatest(${column}, ${value}))`;
   const set = {

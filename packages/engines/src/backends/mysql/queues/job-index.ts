@@ -12,8 +12,8 @@ const hex = (value: string, digits: number): string => `lpad(lower(hex(${value})
 export const INDEX_POSITION: string = `concat(${hex('added_at div 1000', 14)}, ${hex('added_at mod 1000', 3)}, ${hex('seq', 14)}, id)`;
 
 /**
- * A condition on the position. It is spelled out, because the servers do not turn a comparison of rows into an index
- * range.
+ * A condition for the jobs before or after a position in the index. It compares the columns separately, because MySQL
+ * and MariaDB do not turn a row comparison into an index range.
  */
 function beyond(operator: '<' | '>', position: string | undefined): string {
   if (position === undefined) return '';
@@ -70,7 +70,7 @@ export async function insertTerms(table: JobTable, jobs: readonly Omit<Unindexed
   const prefix = termPrefixOf(table.queue.toString());
   const records = (await table.query(sql, table.parameters(given))).rows.flatMap(({ id, terms: stored, found }) => {
     const terms = termsOf.get(String(id))!;
-    // Another sender has added the job first.
+    // Another sender has added this job first, with different terms.
     if (stored !== null && String(stored) !== termsText(terms)) return [];
     return terms.map((term, position) => [String(id), 'term', position, '', `${prefix}${term}/${found}`]);
   });
@@ -81,7 +81,9 @@ export async function insertTerms(table: JobTable, jobs: readonly Omit<Unindexed
     );
 }
 
-/** The terms go first, so that a job counts as indexed only once it has them. */
+/**
+ * Adds existing jobs to the index. It inserts their terms first, so that a job counts as indexed only once they exist.
+ */
 export async function addToIndex(table: JobTable, jobs: readonly UnindexedJob[]): Promise<void> {
   await insertTerms(table, jobs);
   const all = jobs.map(({ id, terms, phase }) => [id, termsText(terms), phase, Number(isCancelled(phase))]);

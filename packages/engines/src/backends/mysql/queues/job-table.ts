@@ -13,14 +13,17 @@ import type { Tables } from '../schema.ts';
 import type { Assignments } from './transitions.ts';
 
 /**
- * MariaDB gives a column of literals a 16-bit length. It cuts a longer value silently, or crashes. So a value of
- * `given` must stay below this size.
+ * The size limit of one value in a {@link Given} table. MariaDB gives a column of literals a 16-bit length, and
+ * silently truncates a longer value, or crashes.
  */
 export const GIVEN_MAX_BYTES = 65_000;
 
 export type Constants = Readonly<Record<string, string>>;
 
-/** The table `given`, with a row for each job. Its first column, `wanted`, identifies the job. */
+/**
+ * A derived table of literal values, named `given` in SQL, with a row for each job that a statement concerns. Its first
+ * column, `wanted`, has the job's `seq` or `id`, as `by` says.
+ */
 export interface Given {
   readonly by: 'seq' | 'id';
   /** The names of the other columns. */
@@ -33,10 +36,16 @@ export const bySeq = (seqs: readonly number[]): Given => ({ by: 'seq', rows: seq
 
 export const byId = (ids: readonly string[]): Given => ({ by: 'id', rows: [...new Set(ids)].map((id) => [id]) });
 
-/** Only MySQL needs this word before each row of `values`, and only MySQL reads this comment. */
+/**
+ * MySQL needs the keyword `row` before each row of `values`, and MariaDB does not. Only MySQL executes this SQL
+ * comment.
+ */
 const ROW = '/*!80019 row*/';
 
-/** The definition of `given`. MySQL rejects `json_table` in an update if the connection has no current database. */
+/**
+ * SQL for the derived table `given`. It avoids `json_table`, which MySQL rejects in an update if the connection has no
+ * current database.
+ */
 export function tableOf({ columns = [], rows }: Given): string {
   const first = ['wanted', ...columns].map((name) => `? as ${name}`).join(', ');
   return `(select ${first}${rows.length > 1 ? ` union all values ${Array(rows.length - 1).fill(`${ROW}(?)`)}` : ''}) given`;
@@ -67,7 +76,7 @@ export class JobTable {
   readonly tables: Tables;
   /** The name of the queue, as a parameter. */
   readonly queue: Buffer;
-  /** Set if it concerns only one job. See `forJob`. */
+  /** The primary key of the only job that this object may reach. Set by `forJob`. */
   #seq: number | undefined;
 
   constructor(query: Query, tables: Tables, queue: string) {
@@ -77,8 +86,9 @@ export class JobTable {
   }
 
   /**
-   * Returns a table for a transaction that changes one job, and reaches it by its primary key. Through the index of
-   * ids, MariaDB would also lock the gap before the job, and block other jobs from being added until the commit.
+   * Returns a `JobTable` that reaches only this job, by its primary key. It is for use in a transaction. Through the
+   * index of ids, MariaDB would also lock the gap before the job, and block other jobs from being added until the
+   * commit.
    */
   async forJob(id: string): Promise<JobTable> {
     const sql = `select seq from ${this.tables.queueJob} force index (by_id) where id = ? limit 1`;
@@ -88,13 +98,13 @@ export class JobTable {
     return table;
   }
 
-  /** What follows `from` to read one stage in index order. Its parameter is the queue. */
+  /** A `from` clause, with its `where`, that reads one stage in index order. Its only parameter is the queue. */
   inStage(stage: JobStage): string {
     const place = stage === 'ready' || stage === 'suspect' ? '' : ' and place = 0';
     return `${this.tables.queueJob} force index (by_stage) where queue = ? and stage = '${stage}'${place}`;
   }
 
-  /** What follows `from` to read the given jobs in order. `parameters` returns its parameters. */
+  /** A `from` clause, with its `where`, that reads the `given` jobs in order. `parameters` returns its parameters. */
   joined(given: Given): string {
     const index = given.by === 'seq' || this.#seq !== undefined ? 'primary' : 'by_id';
     const only = this.#seq === undefined ? '' : ` and seq = ${this.#seq}`;
@@ -106,8 +116,9 @@ export class JobTable {
   }
 
   /**
-   * Locks the selected jobs and joins their rows. The derived table `picked` has their new values, because the order
-   * of the assignments in a multi-table update is undefined.
+   * The table references of an update or a delete: the derived table `picked`, which locks the selected jobs, joined
+   * with their rows. `picked` also computes the new values from the old row, because a multi-table update evaluates its
+   * assignments in an undefined order.
    */
   picked({ given, where, skipsLocked, limit = given.rows.length }: Selection, set: Assignments = {}): string {
     const columns = Object.entries(set).map(([column, value]) => `, ${value} as next_${column}`);
@@ -117,7 +128,7 @@ straight_join ${this.tables.queueJob} force index (primary) on seq = picked_seq`
   }
 
   /**
-   * Returns the number of changed jobs.
+   * Applies the assignments `set` to the selected jobs. Returns the number of changed jobs.
    *
    * @param constants Columns that get the same value in all jobs. These values may be of any size.
    */
@@ -131,7 +142,10 @@ straight_join ${this.tables.queueJob} force index (primary) on seq = picked_seq`
     return [...this.parameters(given), ...values, ...Object.values(constants).map(bytes)];
   }
 
-  /** Like `update`, but only if the queue's epoch is unchanged. It advances the epoch, so one such call succeeds. */
+  /**
+   * Like `update`, but changes nothing unless the queue's epoch is still `epoch`. It advances the epoch, so only one of
+   * several concurrent calls succeeds.
+   */
   async updateInEpoch(
     epoch: number,
     selection: Selection,
@@ -139,7 +153,7 @@ straight_join ${this.tables.queueJob} force index (primary) on seq = picked_seq`
     constants: Constants = {},
   ): Promise<number> {
     const { queue } = this.tables;
-    // The queue's row is joined last. If it comes before the list, MySQL updates only the first job.
+    // The queue's row is joined last. If it came before the jobs, MySQL would update only the first job.
     const sql = `update (select name as seen from ${queue} where name = ? and epoch = ${epoch} limit 1 for update) unchanged
 straight_join ${this.picked(selection, set)}
 straight_join ${queue} force index (primary) on name = seen set epoch = ${epoch + 1}, ${assignments(set, constants)}`;

@@ -27,7 +27,9 @@ const HELD = `stage = 'running' and last_claim = claim and not cancelling`;
 
 type List = JournalRead['list'];
 
-/** A column of one record of the current job, or null. */
+/**
+ * A subquery for `column` of the record at `position` in a list of the current job. It is null if there is no record.
+ */
 export const recordAt = (table: JobTable, column: string, list: List, position: string, lock: string = ''): string =>
   `(select ${column} from ${table.tables.queueList} stored_record ${BY_KEY}
 where stored_record.job = id and stored_record.list = '${list}' and stored_record.position = ${position} ${lock})`;
@@ -35,12 +37,12 @@ where stored_record.job = id and stored_record.list = '${list}' and stored_recor
 const hasRecords = (table: JobTable, count: string): string =>
   `(${count} = 0 or ${recordAt(table, '1', 'journal', `${count} - 1`)} is not null)`;
 
-/** An expression of the last stored record in a list of the current job, or null. */
+/** A subquery that evaluates `value` on the last record in a list of the current job. It is null for an empty list. */
 export const ofLastRecord = ({ queueList }: Tables, list: List, value: string): string =>
   `(select ${value} from ${queueList} ${BY_KEY} where job = id and list = '${list}'
 order by ${prefixed('job desc, list desc,')} position desc limit 1)`;
 
-/** The position after that record. */
+/** SQL for the position after the last stored record in a list of the current job, or 0 for an empty list. */
 export const endOf = ({ tables }: JobTable, list: List): string =>
   `ifnull(${ofLastRecord(tables, list, 'position + 1')}, 0)`;
 
@@ -48,8 +50,9 @@ export const endOf = ({ tables }: JobTable, list: List): string =>
 export const inboxEnd = (table: JobTable): string => `greatest(inbox, ${endOf(table, 'inbox')})`;
 
 /**
- * Whether a settlement follows what is stored, by the columns `journal_length` and `inbox_length` of `given`. The
- * locking read sees a message that was inserted while the statement waited for the job.
+ * SQL that checks a settlement's `follows`: the journal has at least `journal_length` records, and the inbox at most
+ * `inbox_length`. Both are columns of `given`. The inbox is read with a lock, to see a message that was inserted while
+ * the statement waited for the job.
  */
 export const follows = (table: JobTable): string =>
   `${hasRecords(table, 'journal_length')}
@@ -58,7 +61,8 @@ and (inbox_length is null or ${recordAt(table, '1', 'inbox', 'inbox_length', 'lo
 export const isLarge = (text: string = ''): boolean => Buffer.byteLength(text) > GIVEN_MAX_BYTES;
 
 /**
- * A large item is alone in its part. Its text is then a constant, which unlike a value of `given` may have any size.
+ * Splits items into one part per statement. Each item for which `isAlone` holds gets its own part, so that its text can
+ * be a plain parameter. Unlike a value in the table `given`, a parameter may have any size.
  */
 export function inParts<T>(items: readonly T[], isAlone: (item: T) => boolean): T[][] {
   const parts = [items.filter((item) => !isAlone(item)), ...items.filter(isAlone).map((item) => [item])];
@@ -72,9 +76,10 @@ export const claimsOf = (writes: readonly Pick<JournalWrite, 'id' | 'claimId' | 
 });
 
 /**
- * The locking read keeps the claim from passing to a worker that would read the journal before this commits.
+ * Inserts journal records. It locks the jobs, so that a claim cannot pass to another worker, which would read the
+ * journal before this insert commits.
  *
- * @param where What the job must meet. It can use the writer's `inbox_seen`.
+ * @param where A condition that each job must meet. It can use the column `inbox_seen`, the write's `inboxSeen`.
  */
 function insert(
   table: JobTable,
@@ -93,8 +98,8 @@ function insert(
   ]);
   const columns = ['claim', 'new_position', 'inbox_seen', 'read_position', 'new_record', 'read_record'];
   const given: Given = { by: 'id', columns, rows };
-  // MariaDB may run a subquery whose result it does not need. Looking for a missing record would lock a gap, and in a
-  // transaction that would block the writes of other jobs.
+  // A subquery is added only if a write needs it, because MariaDB may run one whose result it does not use. Looking for
+  // a missing record would lock a gap, and in a transaction that would block the writes of other jobs.
   const conditions = [where];
   if (writes.some(({ position }) => position > 0)) conditions.push(hasRecords(table, 'new_position'));
   if (writes.some(({ lastRead }) => lastRead !== undefined)) {
@@ -110,7 +115,10 @@ for update ${onDuplicate}`;
   return table.query(sql, parameters);
 }
 
-/** Returns the number of writes whose position is now taken. It may leave out those that an earlier call has stored. */
+/**
+ * Inserts journal records, and returns how many of them are now stored. The count may omit records that an earlier call
+ * has stored.
+ */
 async function insertAll(table: JobTable, writes: readonly JournalWrite[], where: string): Promise<number> {
   let count = 0;
   for (const part of inParts(writes, ({ record, lastRead }) => isLarge(record) || isLarge(lastRead?.record)))
@@ -118,14 +126,18 @@ async function insertAll(table: JobTable, writes: readonly JournalWrite[], where
   return count;
 }
 
-/** A job that is appending is often locked, and `extend` skips locked jobs. So this renews a claim that needs it. */
+/**
+ * Appends records to journals, and renews the claims that have less than half of `ttlMs` left. `extend` may miss these
+ * claims, because it skips locked jobs, and each append locks its job.
+ */
 export async function append(
   table: JobTable,
   writes: readonly JournalWrite[],
   ttlMs: number,
 ): Promise<(number | undefined)[]> {
   const needsRenewal = `(crashes > 0 or due_at < ${NOW} + ${microseconds(ttlMs / 2)})`;
-  // An insert returns only a count. So it first takes only the jobs for which there is nothing else to report or to do.
+  // An insert returns only a count. So the first try takes only jobs that have no new messages and need no renewal. If
+  // that covers all writes, no further statement is needed.
   if (writes.every(({ inboxSeen, closesInbox }) => inboxSeen !== undefined && closesInbox !== true)) {
     const count = await insertAll(table, writes, `${HELD} and inbox = inbox_seen and not ${needsRenewal}`);
     if (count === writes.length) return writes.map(({ inboxSeen }) => inboxSeen);
@@ -134,7 +146,7 @@ export async function append(
   const isAccepted = `${HELD} and ${hasRecords(table, '(new_position + 1)')}`;
   const closing = claimsOf(writes.filter(({ closesInbox }) => closesInbox));
   await table.update({ given: closing, where: isAccepted }, { inbox_closed: '1' });
-  // A claim never returns, so a job that is still held was held during the insert.
+  // A lost claim is never regained, so a job that is held now was also held during the insert.
   const given = claimsOf(writes);
   const { rows } = await table.query(
     `${SELECT_BY_KEYS} id, ${inboxEnd(table)} as inbox_end, ${needsRenewal} as is_due
@@ -149,8 +161,8 @@ from ${table.joined(given)} and ${isAccepted} ${ALL}`,
 }
 
 /**
- * Stores the records that settlements carry, because no statement can both insert one and change its job. Returns
- * settlements that follow those records.
+ * Inserts the journal records that releases carry, because one statement cannot both insert a record and update its
+ * job. Returns the settlements with `follows.journal` raised, so that each applies only if its record is stored.
  */
 export async function withStoredRecords(
   table: JobTable,
@@ -178,7 +190,7 @@ export async function appendWithin(table: JobTable, write: JournalWrite): Promis
   return true;
 }
 
-/** Deletes the first records of lists. */
+/** Deletes the records of each list whose positions are below `before`. */
 export async function dropRecords(
   table: JobTable,
   lists: readonly { readonly id: string; readonly list: List; readonly before: number }[],
@@ -232,7 +244,10 @@ export async function payloadWithin(table: JobTable, id: string): Promise<string
   return undefined;
 }
 
-/** Makes each read of an output start at a record that exists. */
+/**
+ * Moves the start of each read of an output to a stored record: the oldest one if earlier records have been dropped, or
+ * the latest one if `from` is negative.
+ */
 async function withStoredStarts(table: JobTable, reads: readonly JournalRead[]): Promise<readonly JournalRead[]> {
   const ids = reads.filter(({ list }) => list === 'output').map(({ id }) => id);
   if (ids.length === 0) return reads;
@@ -247,7 +262,10 @@ where job = wanted and list = 'output' order by position ${direction} limit 1)`;
   });
 }
 
-/** Selects for each read that has a `keyQueue`: -1, its index, and whether that queue has an unfinished job of its key. */
+/**
+ * Returns a `union all` branch for `load`, with a row for each read that has a `keyQueue`. Its columns are -1, the
+ * read's index, and whether that queue has an unfinished job whose key is the read's `id`.
+ */
 function keyJobsOf(
   { tables }: JobTable,
   reads: readonly JournalRead[],
@@ -286,7 +304,7 @@ order by n, position limit ${keyed.count + PAGE_RECORDS_MAX + 1}`;
     sizeBytes += Number(size);
   }
   if (ends.size === 0) return { ...pageOf(reads, []), withoutKeyJobs };
-  // The server would sort the records in a buffer that may be smaller than one of them.
+  // The records are sorted here, because the server's sort buffer may be smaller than a single record.
   const [page, pageValues] = from([...ends]);
   const { rows } = await table.query(`${SELECT_BY_KEYS} n, position, record ${page} ${ALL}`, pageValues);
   const sorted = rows.toSorted(

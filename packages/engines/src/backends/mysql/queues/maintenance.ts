@@ -1,4 +1,7 @@
-/** The work that becomes due by itself. Only this file gives a job a slot of its key. */
+/**
+ * Maintenance of a queue: ends expired claims, promotes delayed jobs, assigns slots and deletes old jobs. Only this
+ * file assigns the slots of keys.
+ */
 
 import type { JobCondition } from '../../../ports/job-condition.ts';
 import type { EndedJobState, FinishedJobState, QueueRetention } from '../../../ports/queue-store.ts';
@@ -11,18 +14,18 @@ import { byId, bySeq, type Given, type JobTable, type Selection } from './job-ta
 import { endOf } from './journals.ts';
 import { EXPIRED, GIVEN_SLOT, HAS_SLOT, IN_LINE, ONLY_ID, PROMOTED, SLOT_FREED } from './transitions.ts';
 
-/** The most hints in one step, and the most jobs that it gives a slot. */
+/** The most hints that one call of `maintain` handles, and the most jobs to which it assigns a slot. */
 const HINTS_MAX = 500;
 const ASSIGNMENTS_MAX = 2000;
 
 const HAS_ENDED = `stage in (${ENDED_STATES.map((state) => `'${state}'`)})`;
 const HINT = 'seq, job_key, turn, concat(hint) as seen';
 
-/** An upper bound for the records that are deleted with a job. */
+/** The column `records`: an upper bound for the journal, inbox and output records that are deleted with a job. */
 const records = (table: JobTable): string =>
   `if(phase is null, 0, inbox + ${endOf(table, 'journal')} + ${endOf(table, 'output')}) as records`;
 
-/** Returns the first rows, until they have too many `records` for one deletion. */
+/** Returns the leading rows that one call may delete. They end once their `records` add up to `DELETED_ROWS_MAX`. */
 function affordable(rows: readonly Row[]): readonly Row[] {
   let left = DELETED_ROWS_MAX;
   return rows.filter((row) => {
@@ -32,7 +35,7 @@ function affordable(rows: readonly Row[]): readonly Row[] {
   });
 }
 
-/** Returns whether old jobs remain. */
+/** Does a bounded amount of due work. Returns true if old jobs remain to be deleted. */
 export async function maintain(table: JobTable, retention: QueueRetention): Promise<boolean> {
   const isDue = (stage: JobStage): string =>
     `due_at <= ${NOW} - ${microseconds(hasEnded(stage) ? retentionOf(stage, retention).ms : 0)}`;
@@ -89,7 +92,10 @@ export async function deleteFinished(
   return deleteRows(table, (await table.query(sql, table.parameters(given))).rows, where);
 }
 
-/** A row that has a slot or carries a hint is deleted only after the slots of its key have been reassigned. */
+/**
+ * Deletes the jobs of `rows`. A hint is stored in its job's row, and would be lost with it. So if a job has a slot or a
+ * hint, the slots of its key are reassigned first.
+ */
 async function deleteRows(
   table: JobTable,
   rows: readonly Row[],
@@ -119,8 +125,9 @@ async function remove(table: JobTable, selection: Selection, keepsIds: boolean):
 }
 
 /**
- * Slots are assigned only if the epoch is unchanged since before they were counted, so the count is never too low. A
- * key keeps its hints unless all its free slots were assigned.
+ * Assigns the free slots of the keys in `hints`, and clears those hints. The assignment applies only if the epoch is
+ * unchanged since before the used slots were counted, so the count misses no concurrent assignment. If any assignment
+ * fails, the keys that had jobs to assign keep their hints.
  */
 async function assignSlots(table: JobTable, hints: readonly Row[]): Promise<void> {
   if (hints.length === 0) return;
@@ -135,7 +142,7 @@ async function assignSlots(table: JobTable, hints: readonly Row[]): Promise<void
   await table.update({ given, where: 'hint = seen', skipsLocked: true }, { hint: 'null' });
 }
 
-/** Returns the jobs that get the free slots, for each key that has some. */
+/** Returns, by key, the `seq` of the jobs that should get its free slots. Keys without any are omitted. */
 async function nextInLines(table: JobTable, keys: readonly string[]): Promise<Map<string, number[]>> {
   const { query, tables, queue } = table;
   const ofKeys = (index: string): string =>

@@ -25,7 +25,10 @@ due_at < ${NOW} + ${microseconds(ttlMs / 2)} as is_due from ${table.joined(given
   );
 }
 
-/** The locking read keeps the claim from passing to a worker that would read the output before this commits. */
+/**
+ * Inserts output records. It locks the jobs, so that a claim cannot pass to another worker, which would read the output
+ * before this insert commits.
+ */
 async function insert(table: JobTable, writes: readonly OutputWrite[]): Promise<number> {
   const { queueList } = table.tables;
   const only = writes.length === 1 ? writes[0] : undefined;
@@ -37,7 +40,10 @@ for update on duplicate key update job = ${queueList}.job`;
   return (await table.query(sql, [...(only ? [bytes(only.record)] : []), ...table.parameters(given)])).count;
 }
 
-/** A job that is emitting is often locked, and `extend` skips locked jobs. So this renews a claim that needs it. */
+/**
+ * Appends records to outputs, and renews the claims that have less than half of `ttlMs` left. `extend` may miss these
+ * claims, because it skips locked jobs, and each append locks its job.
+ */
 export async function appendOutput(table: JobTable, writes: readonly OutputWrite[], ttlMs: number): Promise<boolean[]> {
   const before = await readHeld(table, writes, ttlMs);
   const fresh = writes.filter(({ id, position }) => before.get(id)?.end === position);

@@ -1,6 +1,7 @@
 /**
- * A claim reads its candidates, changes them, and reads the jobs that it has got. If a poll finds that a queue has just
- * one claimable job, it reads that job too. The claim that follows then only has to change it, if it is as it was read.
+ * Previews shorten a claim, which normally takes three statements: it reads candidates, updates them, and reads the
+ * jobs that it has won. If a poll finds just one claimable job in a queue, it also reads that job. The next claim then
+ * needs only the update, which checks that the job has not changed since.
  */
 import { LruMap } from '@quorate/patterns/resilience';
 import type { ClaimedQueueJob, QueueClaimRequest } from '../../../ports/queue-store.ts';
@@ -11,16 +12,22 @@ import type { Tables } from '../schema.ts';
 import { listColumns, listsIn } from './claimed-lists.ts';
 import { claimedColumns, claimedOf } from './reading.ts';
 
-/** A larger payload is left out, because all idle workers read it, and only one gets the job. */
+/** A job with a larger payload gets no preview, because all idle workers would read it, and only one gets the job. */
 const PAYLOAD_MAX_BYTES = 16_384;
-/** After this time, a more urgent job may have been added. */
+/** An older preview is discarded, because a more urgent job may have been added since. */
 const AGE_MAX_MS = 20;
 const QUEUES_MAX = 100;
 
-/** Every change of a job's payload, options or lists also changes one of these columns. */
+/**
+ * SQL for a text that shows whether a job has changed since its preview. Every change of a job's payload, options or
+ * lists also changes one of these columns.
+ */
 export const STAMP = `concat_ws(' ', due_at, duplicates, attempt, crashes, inbox, last_claim, settled_by)`;
 
-/** For how many milliseconds a job has been due. One that went back to the front has the time at which it was added. */
+/**
+ * SQL for how many milliseconds a job has been due. It is null for a job that was returned to the front, because that
+ * resets `due_at` to `added_at`.
+ */
 export const WAITED: string = `if(last_start is not null and due_at = added_at, null, (${NOW} - due_at) div 1000)`;
 
 export const waitedIn = (row: Row): number | undefined => (row['waited'] === null ? undefined : Number(row['waited']));
@@ -53,7 +60,7 @@ export class Previews {
     this.#clock = clock;
   }
 
-  /** Keeps a row with `previewColumns`. */
+  /** Stores the preview of a queue, from a row that was selected with `previewColumns`. */
   add(queue: string, keyQueue: string | undefined, row: Row, dueInMs: number | undefined): void {
     if (row['data'] === null) return;
     const [attempt, waitedMs] = [Number(row['attempt']) + 1, waitedIn(row)];

@@ -16,11 +16,14 @@ import { debounceTwins, explainFailedInsert, findExisting, lockNamed, wouldWait 
 import { insertTerms, termInsertion } from './job-index.ts';
 import { JobTable } from './job-table.ts';
 
-/** The part of a packet that is left for the statement itself. */
+/** The bytes of `max_allowed_packet` that are reserved for the SQL text around the values. */
 const STATEMENT_BYTES = 65_536;
-/** The size limit of the short path. It leaves room for the terms, which share the request with the jobs. */
+/** The size limit of the jobs in `#addNewRuns`. It leaves room for their terms, which are sent in the same request. */
 const SHORT_PATH_MAX_BYTES = VALUES_MAX_BYTES / 4;
-/** How long a transaction waits for a read on another connection. Transactions may be holding all of them. */
+/**
+ * How long an `add` in a transaction waits for a read on another connection. The wait is bounded, because transactions
+ * may be holding all connections of the pool.
+ */
 const OUTSIDE_MAX_MS = 500;
 
 export interface ProducerOptions {
@@ -58,11 +61,14 @@ export class Producer {
       if (isOutOfRange(error)) await explainFailedInsert(table, fresh, false);
       throw error;
     });
-    // Each row that an insert has collided with counts twice.
+    // The server counts a row twice if an insert collides with it, so an equal count means that all jobs were new.
     return idsOf(table, jobs, kept, count === fresh.length);
   }
 
-  /** The short path for a small batch of indexed jobs. Returns false if it has stored nothing, as if one exists. */
+  /**
+   * The short path for a few jobs with search terms, such as new workflow runs. Returns false, with nothing stored, if
+   * the path does not apply or one of the jobs already exists.
+   */
   async #addNewRuns(table: JobTable, jobs: readonly NewQueueJob[]): Promise<boolean> {
     const indexed = withTerms(jobs);
     if (indexed.length === 0 || jobs.some(({ dedupeKey }) => dedupeKey !== undefined)) return false;
@@ -94,7 +100,7 @@ export class Producer {
     for (const [index, [sql, values]] of insertions(table, fresh, true, await this.#maxBytes(table, fresh)).entries()) {
       const statement = collides ? withLatestRows(sql, await this.#settings.read(table.query)) : sql;
       const written = await writeWithin(tx, statement, values).catch(async (error: unknown) => {
-        // `writeWithin` takes any overflow for a missing transaction.
+        // `writeWithin` reports any overflow as a missing transaction, but a fingerprint mismatch also overflows.
         if (error instanceof EngineError && error.code === 'invalid-argument')
           await explainFailedInsert(table, fresh, index > 0 || debounced.size > 0);
         throw error;
@@ -105,7 +111,7 @@ export class Producer {
     return idsOf(table, jobs, kept, count === fresh.length);
   }
 
-  /** Waits until no transaction is in the way. Returns the jobs that need no insert. */
+  /** Waits until no open transaction would block the insert of these jobs. Returns the result of `findExisting`. */
   #awaitLocks(table: JobTable, jobs: readonly NewQueueJob[]): Promise<Map<string, string>> {
     return untilUnlocked(this.#options.env, 'MySQL', async () => {
       const kept = await findExisting(table, jobs);
@@ -124,7 +130,12 @@ export class Producer {
 const withTerms = (jobs: readonly NewQueueJob[]): Parameters<typeof insertTerms>[1] =>
   jobs.flatMap(({ id, terms }) => (terms === undefined ? [] : { id, terms }));
 
-/** @param areAllNew Whether it is known that no inserted job has collided with another. */
+/**
+ * Builds the result of `add`.
+ *
+ * @param kept The id of the existing job, for each new job that was not inserted.
+ * @param areAllNew True if it is known that no inserted job has collided with an existing one.
+ */
 async function idsOf(
   table: JobTable,
   jobs: readonly NewQueueJob[],

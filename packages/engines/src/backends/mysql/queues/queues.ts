@@ -115,7 +115,7 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
       await journals.withStoredRecords(table, settlements),
       randomId(this.#options.env),
     );
-    // A worker that claims nothing will not take the jobs that it has returned or unblocked, so others are woken.
+    // Without a claim, this worker will not take the jobs that it has released or unblocked, so others are woken.
     if (claim === undefined && settlements.length > 0) this.#local.notify(queue);
     const jobs = claim?.isRepeat === true ? await reclaim(table, claim) : [];
     if (jobs.length > 0) return { ...(await claimNext(table)), jobs, rejected };
@@ -279,7 +279,7 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
     return waitingMs(this.#table(queue, this.#mergedQuery));
   }
 
-  /** The server jumps through the index from one name to the next. */
+  /** Lists the queue names. With `group by`, the server skips through the index instead of reading every job. */
   async names(): Promise<readonly string[]> {
     const { query, tables } = this.#options;
     const sql = `(select queue from ${tables.queueJob} force index (by_stage) group by queue)

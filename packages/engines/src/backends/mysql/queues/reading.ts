@@ -21,7 +21,7 @@ import { HAS_SLOT, IN_LINE } from './transitions.ts';
 
 export const claimedColumns = (data: string): string => `id, ${data} as data, options, job_key, attempt, crashes`;
 export const CLAIMED: string = claimedColumns('data');
-/** The server knows the length of a value without reading it. */
+/** SQL for whether a job's payload or result exceeds the limit. `length` does not read the value, so it is cheap. */
 const exceeds = (valueMaxBytes: number | undefined): string =>
   valueMaxBytes === undefined ? 'false' : `(greatest(size, ifnull(length(result), 0)) > ${valueMaxBytes})`;
 
@@ -74,7 +74,7 @@ function storedOf(row: Row): StoredQueueJob {
 
 const stagesOf = (state: QueueJobState): readonly JobStage[] => (state === 'waiting' ? WAITING_STAGES : [state]);
 
-/** What follows `from` to read the jobs of a stage that are in a state. */
+/** A `from` clause, with its `where`, that reads the jobs in `stage` that have the public `state`. */
 const range = (table: JobTable, stage: JobStage, state: QueueJobState): string =>
   table.inStage(stage) + (stage === 'delayed' ? ` and due_at ${state === 'delayed' ? '>' : '<='} ${NOW}` : '');
 
@@ -106,7 +106,7 @@ export async function listJobs(
   if (first < 0) throw invalidCursor(cursor);
   const [beyond, direction] = isFinished(state) && isEarliestFirst !== true ? ['<', 'desc'] : ['>', 'asc'];
   const period = finished('>=', sinceMs) + finished('<', untilMs);
-  // The servers do not turn a comparison of rows into an index range.
+  // The columns are compared separately, because MySQL and MariaDB do not turn a row comparison into an index range.
   const afterCursor = `and (place ${beyond} ${place} or (place = ${place} and
 (due_at ${beyond} ${dueAt} or (due_at = ${dueAt} and seq ${beyond} ${seq}))))`;
   const found: Row[] = [];
@@ -130,7 +130,10 @@ from ${range(table, stage, state)}${period} ${stage === cursorStage ? afterCurso
   };
 }
 
-/** Lists the unfinished jobs of a key. Where `turn` is null, the index also has finished jobs, which are left out. */
+/**
+ * Lists the unfinished jobs of a key. The index range in which `turn` is null has both delayed and finished jobs, so
+ * the finished ones are filtered out afterwards.
+ */
 export async function listKey(table: JobTable, key: string, limit: number, cursor?: string): Promise<KeyedJobs> {
   const [, first, after] = KEY_CURSOR.exec(cursor ?? '0 0') ?? [];
   if (first === undefined) throw invalidCursor(cursor);
@@ -152,7 +155,9 @@ order by turn, seq limit ${limit})`,
   };
 }
 
-/** Lists the dead letters of a key. It passes over the key's other finished jobs, which share their index range. */
+/**
+ * Lists the dead letters of a key. The scan also visits the key's other finished jobs, which share that index range.
+ */
 export async function listDeadOfKey(table: JobTable, key: string, limit: number, cursor?: string): Promise<KeyedJobs> {
   const before = checkCursor(cursor, /^\d{1,18}$/) ?? Number.MAX_SAFE_INTEGER;
   const parts = ['null', HAS_SLOT].map(
@@ -166,7 +171,10 @@ where queue = ? and job_key = ? and turn <=> ${turn} and seq < ${before} and sta
   return { ids: rows.map(({ id }) => String(id)), next: rows[limit - 1]?.['seq']?.toString() };
 }
 
-/** The server jumps through the index from one version or priority to the next. */
+/**
+ * Returns how long the longest-waiting job has been due. The server skips through the index, and reads only the first
+ * job of each stage, version and priority.
+ */
 export async function waitingMs({ query, tables, queue }: JobTable): Promise<number> {
   const { rows } = await query(
     `select ${NOW} - min(due_at) as waited from ${tables.queueJob} force index (by_stage)
@@ -177,7 +185,7 @@ where queue = ? and stage in (${WAITING_STAGES.map((stage) => `'${stage}'`)}) gr
 }
 
 export async function countJobs(table: JobTable, limit: number): Promise<QueueCounts> {
-  // A derived table with a limit is copied, which costs more than it saves if the limit is never reached.
+  // The server copies a derived table that has a limit into a temporary table. So an unlimited count avoids one.
   const count = (from: string): string =>
     limit === Number.MAX_SAFE_INTEGER
       ? `(select count(*) from ${from})`

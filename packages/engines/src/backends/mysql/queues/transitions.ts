@@ -23,12 +23,15 @@ export const HAS_SLOT = 2;
 /** The new value of each column. */
 export type Assignments = Readonly<Record<string, string>>;
 
-/** The value of a hint. Hints are handled in this order, and each step of priority moves one ahead by eleven days. */
+/**
+ * SQL for the column `hint` of a job at `time`. `maintain` handles hints in ascending order. Each step of priority
+ * subtracts about eleven days, so higher priorities come first.
+ */
 export const hintAt = (time: string): string => `${time} - priority * 1000000000000`;
 
 /**
- * A job's next `hint`. It differs from the previous value, so that clearing the hint that was read cannot clear a later
- * one.
+ * SQL for a job's next `hint`. It always differs from the previous value. `maintain` clears a hint only if it still has
+ * the value that was read, and so cannot clear a newer one.
  */
 const NEW_HINT = `greatest(ifnull(hint, 0) + 1, ${hintAt(NOW)})`;
 
@@ -39,7 +42,10 @@ function choose(condition: string, ifTrue: Assignments, ifFalse: Assignments): A
   );
 }
 
-/** Puts an unfinished job where it has to wait next. Only the last assignment changes a column that the others read. */
+/**
+ * The assignments that move an unfinished job to the stage in which it waits. The arguments are SQL expressions. `turn`
+ * comes last, because the other assignments read its old value, and `on duplicate key update` applies them in order.
+ */
 export function scheduled(
   dueAt: string,
   hasSlot: string = `turn <=> ${HAS_SLOT}`,
@@ -75,8 +81,8 @@ const finished = (stage: string, phase: string, slot: Assignments = SLOT_FREED):
 const TERMINATED: Assignments = finished(`'cancelled'`, `'terminated'`);
 
 /**
- * Stores the columns `new_progress` and so on of `given`, for each of `names` that one of the items has. A statement
- * that assigns a blob, even its old value, makes MariaDB create temporary tables on disk.
+ * Returns the assignments that copy `new_<name>` from the table `given`, for each of `names` that any item has. Other
+ * columns are left out, because assigning a blob, even its old value, makes MariaDB create temporary tables on disk.
  */
 export function reported(items: readonly object[], names: readonly string[]): Assignments {
   const present = names.filter((name) => items.some((item) => Reflect.get(item, name) !== undefined));
@@ -87,7 +93,10 @@ const HAS_UNSEEN = 'if(inbox_seen is null, false, inbox > inbox_seen)';
 const SETTLED_CRASHES = 'if(has_record, 0, crashes)';
 const SETTLED_VERSION = 'if(new_version > 0, new_version, version)';
 
-/** Reads the columns of a settlement from the table `given`. The caller adds what is `reported`. */
+/**
+ * The assignments that end a claim. They read the settlement from the table `given`. The caller adds the progress,
+ * options, error and result with `reported`.
+ */
 export const SETTLED: Assignments = {
   ...choose(
     `kind in ('complete', 'fail', 'abandon') or cancelling`,
@@ -110,7 +119,7 @@ export const SETTLED: Assignments = {
   settled_by: 'request',
 };
 
-/** The caller adds the payload. */
+/** Like `SETTLED`, for a release that restarts a run. The caller also assigns the new payload. */
 export const restarted = ({ data, signals }: JobRestart): Assignments => ({
   ...SETTLED,
   size: `${Buffer.byteLength(data)}`,
@@ -131,7 +140,10 @@ export const claimed = (ttlUs: number): Assignments => ({
   dedupe_open: 'null',
 });
 
-/** Reads the new length of the inbox, and whether the message is urgent, from the table `given`. */
+/**
+ * The assignments that acknowledge a message, and wake its job if that is delayed and the message should wake it. They
+ * read `new_length` and `is_urgent` from the table `given`.
+ */
 export const POSTED: Assignments = {
   ...choose(`stage = 'delayed' and (is_urgent or last_start is not null)`, scheduled(NOW), {}),
   inbox: 'greatest(inbox, new_length)',
@@ -152,7 +164,10 @@ export const IS_QUEUED = `stage in ('ready', 'suspect', 'blocked', 'delayed')`;
 export const dueAfter = (time: string, { delayMs, runAtMs = 0 }: Pick<NewQueueJob, 'delayMs' | 'runAtMs'>): string =>
   `greatest(${time} + ${microseconds(delayMs)}, ${Math.ceil(runAtMs)} * 1000)`;
 
-/** Limits the time to which a debounce puts off a job. A job that is overdue keeps its place. */
+/**
+ * SQL for the due time of a debounced job: `wanted`, but at most `waitMaxMs` after the job was added. A job that is
+ * already due and past that limit keeps its `due_at`.
+ */
 export const dueWithin = (wanted: string, waitMaxMs: string): string =>
   `least(${wanted}, greatest(added_at + (${waitMaxMs}) * 1000, least(due_at, ${NOW})))`;
 
@@ -180,7 +195,10 @@ export const ONLY_ID: Assignments = {
   job_key: 'null',
 };
 
-/** Frees the id of a cancelled job. The row may carry a hint, so it is hidden, and left for `maintain` to delete. */
+/**
+ * Frees the id of a cancelled job, so that a new job can take it. The row may carry a hint, so it is not deleted yet.
+ * It gets another id and the stage `expired`, and `maintain` deletes it later.
+ */
 export const REPLACED: Assignments = { id: `concat('replaced ', hex(seq))`, stage: `'expired'`, due_at: '0' };
 
 export const REDRIVEN: Assignments = {
@@ -190,7 +208,7 @@ export const REDRIVEN: Assignments = {
   phase: ifIndexed(`'open'`),
 };
 
-/** The caller adds the payload. */
+/** The assignments that make a finished job wait again. The caller also assigns the new payload. */
 export const reopened = (size: string, version: string): Assignments => ({
   ...REDRIVEN,
   ...scheduled(NOW, `turn <=> ${HAS_SLOT}`, '0', 'priority', version),

@@ -21,7 +21,7 @@ const WAITERS_MAX = 10_000;
 const statementsFor = (tables: Tables) => {
   const { lease, waiting, asyncCommit } = tables;
   return {
-    // A refused caller gets a queue position, and keeps it by asking again.
+    // Acquires the lease if it is free. Otherwise it enqueues the caller, or extends its existing queue position.
     acquireOrEnqueue: acquireStatement(
       tables,
       `, standing as (
@@ -30,7 +30,7 @@ const statementsFor = (tables: Tables) => {
   on conflict (name, attempt) do update set until = excluded.until
 ), leaving as (delete from ${waiting} where name = $1 and attempt = $2 and exists (select from taken))`,
     ),
-    // The same for a lease that has another holder, at a third of the cost.
+    // Only enqueues the caller, at a third of the cost. It returns no row unless the lease has another holder.
     enqueue: `with held as (
   select until, token from ${lease} where name = $1 and owner <> $2 and until > clock_timestamp()
 ), standing as (
@@ -39,7 +39,7 @@ const statementsFor = (tables: Tables) => {
 )
 select ${MS_UNTIL('until')} as wait, token::text as holder,
   exists (select from ${waiting} where name = $1 and attempt <> $2 and until > clock_timestamp()) as behind from held`,
-    // Reads only. `lasts` is false if the queue position needs a refresh, and null if it is gone.
+    // Checks a queued waiter without writing. `lasts` is false if its position expires soon, and null if that is gone.
     poll: `select ${MS_UNTIL('until')} as wait, token::text as holder,
   (select until > ${TIME_AFTER('$3 / 2')} from ${waiting} where name = $1 and attempt = $2) as lasts
 from ${lease} where name = $1 and owner <> $2 and until > clock_timestamp()`,
@@ -47,7 +47,8 @@ from ${lease} where name = $1 and owner <> $2 and until > clock_timestamp()`,
 where name = $1 and owner = $2 and until > clock_timestamp() returning token::text as token`,
     release: `update ${lease} set until = '-infinity', owner = null where name = $1 and owner = $2
 returning ${asyncCommit}, exists (select from ${waiting} where name = $1) as awaited`,
-    // While a guarded transaction has the row locked, `free` is empty, and the lease is released but not handed over.
+    // Releases the lease and passes it to the first waiter. While a transaction that the lease guards has the row
+    // locked, `free` is empty, and the lease is released but not handed over.
     handOver: `with free as (
   select from ${lease} where name = $1 and (owner = $2 or until < clock_timestamp()) for update skip locked
 ), next as (
@@ -66,7 +67,7 @@ returning owner is not null as passed, ${asyncCommit}, (select pg_notify(channel
 };
 
 export interface QueueResult {
-  /** In the format of the acquire statement. */
+  /** A row with the columns that `acquireStatement` returns. */
   readonly row: Row | undefined;
   /** See `AcquireResult`. */
   readonly willNotify: boolean;
@@ -124,7 +125,8 @@ export class WaitQueue {
       const [row] = await this.#query(this.#sql.enqueue, [...params, this.#channel]);
       if (row !== undefined) {
         this.#noteQueued(attempt);
-        // A concurrent release may miss this waiter. It then picks an earlier one, whose own release will find it.
+        // A concurrent release may miss this waiter. If an earlier waiter is queued (`behind`), that one gets the
+        // lease, and its release will find this waiter. Only then is a notification certain.
         return { row, willNotify: isLive && row['behind'] === true };
       }
     }
@@ -138,7 +140,9 @@ export class WaitQueue {
     return { row, willNotify: false };
   }
 
-  /** The notification can arrive before the response. */
+  /**
+   * Marks a waiter as queued. It keeps the state `notified`, because the notification can arrive before the response.
+   */
   #noteQueued(attempt: string): void {
     if (!this.isQueued(attempt)) this.#waiters.set(attempt, 'queued');
   }
@@ -146,7 +150,7 @@ export class WaitQueue {
   /**
    * Releases the lease or the queue position.
    *
-   * @param pause If set, the lease stays free until this settles, and is handed over only then.
+   * @param pause If set, the lease stays free until the promise from `pause` settles, and is handed over only then.
    */
   async release(name: string, attempt: string, pause?: () => Promise<void>): Promise<boolean> {
     const wasQueued = this.#waiters.delete(attempt);

@@ -1,9 +1,11 @@
 /**
- * A large claim leaves the rows of its plain jobs untouched, and lists their ids in one row of the table of batches.
- * Such a job is running, although its `state` is `waiting`. See docs/internals/queues.md#batches.
+ * A batch is one row of the table `queueBatch` that holds the claim of many plain jobs. A large claim inserts that row
+ * and leaves the jobs' own rows unchanged. A job in a batch is therefore running, although its `state` is `waiting`.
+ * See docs/internals/queues.md#batches.
  *
- * Only a job that has never been claimed can join a batch. Whatever ends or extends its claim first writes that claim
- * to the job's row. From then on the row alone counts, so an id that a batch still lists does no harm.
+ * Only a job that has never been claimed can join a batch. A statement that ends or extends the job's claim first
+ * writes that claim to the job's row. From then on only the row counts, so it is harmless if a batch still lists the
+ * job.
  */
 import type { MigrationStep } from '../../sql/migrations.ts';
 import { internalFunction } from '../migrations/functions.ts';
@@ -13,25 +15,34 @@ import { after, GIVEN, IN_QUEUE, idIn, NOW } from './fragments.ts';
 
 /** The fewest jobs in a batch. For fewer, a batch costs about as much as it saves. */
 export const BATCH_MIN = 32;
-/** Every claim has to pass over the jobs of all batches. So none is added if they have this many times its own. */
+/**
+ * Every claim has to skip the jobs of all existing batches. So a claim makes no new batch if those already hold this
+ * many times as many jobs as the new one would.
+ */
 const BATCHED_FACTOR_MAX = 8;
 
 /** Holds for a job that is in a batch, or may join one. */
 export const IS_PLAIN = `(last_claim is null and state = 'waiting' and key is null and dedupe_key is null and not named)`;
 
-/** A request that was repeated may have made two batches under one claim. */
+/** SQL that identifies a batch. The claim's id is not enough, because a repeated request may make a second batch. */
 const BATCH_KEY = 'claim || extract(epoch from claimed_at)';
 
-/** The row of the table of queues that changes with each new batch of `queue`. All queues share 64 of them. */
+/**
+ * SQL for the name of a marker row in the table of queues. Each new batch of `queue` updates that row, which lets a
+ * transaction with an older snapshot detect the batch (see `batchedJobsFunction`). All queues share 64 markers.
+ */
 const markerOf = (queue: string): string => `chr(1) || 'batches ' || (hashtext(${queue}) & 63)`;
 
 /**
- * A batch changes no job, so locking a job does not reveal that it has joined one since the statement began. A volatile
- * function takes a new snapshot, and returns the jobs of the batches that are not among `known`.
+ * Creates the SQL function that finds the jobs that have joined a batch since the calling statement began. Locking a
+ * job does not reveal that, because a batch does not change the job's row. The function is volatile, so it takes a new
+ * snapshot. It returns the jobs of all batches that are not in `known`.
  *
- * Above `read committed` there is no new snapshot. The insertion then fails with a serialization failure if a batch
- * has been added. The tables are arguments, so that the function survives a renaming of its schema. Its query is
- * therefore planned each time, and is skipped if the new snapshot equals `seen`, because nothing has committed since.
+ * Above `read committed`, the function gets no new snapshot. It then tries to insert the marker row (`markerOf`), which
+ * causes a serialization failure if a batch has been added.
+ *
+ * The tables are arguments, so that the function survives a renaming of its schema. Its query is therefore planned on
+ * each call. It skips the query if the new snapshot equals the caller's (`seen`), because nothing has committed since.
  */
 export const batchedJobsFunction = ({ queueBatchedJobs: name }: Tables): MigrationStep =>
   internalFunction({
@@ -58,7 +69,7 @@ export const batchSchema = (tables: Tables): MigrationStep[] => [
     primary key (queue, claim, claimed_at)`,
   ),
   {
-    // Compressing random digits takes longer than writing them.
+    // Turns off compression of `jobs`. The ids are random digits, which take longer to compress than to write.
     sql: `if exists (select from pg_attribute
       where attrelid = to_regclass(${quoteLiteral(tables.queueBatch)}) and attname = 'jobs' and attstorage = 'x') then
     alter table ${tables.queueBatch} alter jobs set storage external;
@@ -70,7 +81,7 @@ export const batchSchema = (tables: Tables): MigrationStep[] => [
 export const listedJobs = ({ queueBatch }: Tables, queue: string = '$1'): string =>
   `select unnest(jobs) from ${queueBatch} where queue = ${queue}`;
 
-/** Whether a job is in a batch. `is true` keeps the planner from making a join of it. */
+/** SQL for whether a job is in a batch. `is true` keeps the planner from turning the subquery into a join. */
 export const isBatched = (tables: Tables, queue?: string): string =>
   `((${IS_PLAIN} and id in (${listedJobs(tables, queue)})) is true)`;
 
@@ -86,15 +97,18 @@ export const ofBatch = ({ queueBatch }: Tables, column: 'claim' | 'claimed_at'):
 export const firstExpiry = ({ queueBatch }: Tables, queue: string = '$1'): string =>
   `(select min(expires_at) from ${queueBatch} where queue = ${queue})`;
 
-/** A query for the jobs of the batches that the snapshot lacks. It runs once all rows of `locked` have their locks. */
+/**
+ * A query for the jobs of the batches that have committed since the statement's snapshot. The count makes it run only
+ * after all rows of the CTE `locked` have been locked.
+ */
 export const newlyBatched = ({ queue, queueBatch, queueBatchedJobs }: Tables, locked: string): string =>
   `select ${queueBatchedJobs}(${quoteLiteral(queueBatch)}, ${quoteLiteral(queue)}, $1::text,
     array(select ${BATCH_KEY} from ${queueBatch} where queue = $1), txid_current_snapshot()::text)
   where (select count(*) from ${locked}) >= 0`;
 
 /**
- * Locks the jobs that meet a condition as `locked`, and lists those in a batch as `batched`. It is for changes that
- * need no claim.
+ * Defines two CTEs: `locked` locks the jobs that meet `condition`, and `batched` lists those of them that are in a
+ * batch. It is for changes that are made without a claim, such as a cancellation.
  */
 export const lockedJobs = (tables: Tables, condition: string): string => `locked as materialized (
   select id, ${IS_PLAIN} as is_plain from ${tables.queueJob} where ${condition} for no key update
@@ -102,7 +116,7 @@ export const lockedJobs = (tables: Tables, condition: string): string => `locked
   select id from locked where is_plain and (id in (${listedJobs(tables)}) or id in (${newlyBatched(tables, 'locked')}))
 )`;
 
-/** The claims that a statement has in `$2`. */
+/** SQL expressions for the claims that are passed to a statement in `$2`. */
 export interface GivenClaims {
   /** An object whose keys are the ids of the jobs. */
   readonly json: string;
@@ -117,7 +131,10 @@ export const claimObjects = (json: string): GivenClaims => ({
 
 const CLAIM_OBJECTS = claimObjects(GIVEN);
 
-/** Finds the batches whose claim id occurs in `$2`. This only narrows the search, so a false match is harmless. */
+/**
+ * Finds the batches whose claim id occurs in the text of `$2`. Callers compare the claims exactly afterwards, so a
+ * false match is harmless.
+ */
 const IS_GIVEN = 'queue = $1 and strpos($2::text, claim) > 0';
 
 /** Finds the jobs that are running under the given claims, in their own rows or in a batch. */
@@ -125,21 +142,24 @@ export const heldJobs = ({ queueBatch }: Tables, { json, claimOf }: GivenClaims 
   `id = any (array(select jsonb_object_keys(${json}))) and ${IN_QUEUE} and (state = 'running' and last_claim = ${claimOf('id')}
     or ${IS_PLAIN} and (id, ${claimOf('id')}) in (select unnest(jobs), claim from ${queueBatch} where ${IS_GIVEN}))`;
 
-/** The attempts of a running job, including the current one. */
+/** SQL for a running job's attempts, including the current one. The row of a job in a batch does not count it yet. */
 export const ATTEMPT = 'attempt + (last_claim is null)::int';
 
-/** Assignments that write `claim` to the row of a job that is running under it. The statement also sets `ATTEMPT`. */
+/**
+ * Assignments that copy the claim's id and start time to the row of a job in a batch. They do not change a row that
+ * already has its claim. The caller must also set `attempt` to `ATTEMPT`.
+ */
 export const claimWritten = (
   { queueBatch }: Tables,
   claim: string,
 ): string => `last_claim = coalesce(last_claim, ${claim}),
   last_start = coalesce(last_start, ((select jsonb_object_agg(claim, claimed_at) from ${queueBatch} where queue = $1) ->> ${claim})::timestamptz)`;
 
-/** Assignments for a running job that goes on running. */
+/** Assignments for a job whose claim continues. If the job is in a batch, they move the claim to the job's row. */
 export const keptRunning = (tables: Tables, claim: string = CLAIM_OBJECTS.claimOf('id')): string =>
   `state = 'running', attempt = ${ATTEMPT}, ${claimWritten(tables, claim)}`;
 
-/** A part of a claim: whether the plain jobs of `picked` form a batch. */
+/** Defines the CTE `forms_batch` of a claim statement: whether the plain jobs in `picked` are claimed as a batch. */
 export const batchDecision = ({ queueBatch }: Tables): string => `forms_batch as materialized (
   select count(*) >= ${BATCH_MIN} and current_setting('transaction_isolation') like 'read%'
     and (select coalesce(sum(cardinality(jobs)), 0) from ${queueBatch} where queue = $1) < ${BATCHED_FACTOR_MAX} * count(*)
@@ -149,7 +169,10 @@ export const batchDecision = ({ queueBatch }: Tables): string => `forms_batch as
 /** Holds for the rows of `picked` that join the batch. */
 export const JOINS_BATCH = '(is_plain and (table forms_batch))';
 
-/** A part of a claim: stores the batch. `$3` is the claim's id, and `$4` its TTL. */
+/**
+ * The CTEs of a claim statement that insert the batch and update its marker row. `$3` is the claim's id, and `$4` its
+ * TTL.
+ */
 export const batchInsertion = ({ queue, queueBatch }: Tables): string => `batch as (
   insert into ${queueBatch} (queue, claim, claimed_at, expires_at, jobs)
   select $1::text, $3::text, ${NOW}, ${after('$4')}, array_agg(id) from picked where ${JOINS_BATCH} having count(*) > 0 returning 1
@@ -157,7 +180,7 @@ export const batchInsertion = ({ queue, queueBatch }: Tables): string => `batch 
   insert into ${queue} as marker (name) select ${markerOf('$1::text')} from batch on conflict (name) do update set epoch = marker.epoch + 1
 )`;
 
-/** A part of a settlement: removes the given jobs from their batches, and deletes the batches that have no others. */
+/** The CTEs of a settlement that remove the settled jobs from their batches, and delete batches that become empty. */
 export function batchRemoval({ queueBatch }: Tables, { claimOf }: GivenClaims): string {
   const others = `select listed from unnest(jobs) listed where ${claimOf('listed')} is distinct from claim`;
   return `emptied as (
@@ -167,7 +190,10 @@ export function batchRemoval({ queueBatch }: Tables, { claimOf }: GivenClaims): 
 )`;
 }
 
-/** Ends the claims of expired batches, as `maintain` ends others. A batch stays for as long as one of its jobs is locked. */
+/**
+ * The statement that ends the claims of expired batches, by applying the assignments `recovery` to their jobs. It skips
+ * locked jobs, and keeps their batch for a later call.
+ */
 export function batchExpiry(tables: Tables, recovery: string): string {
   const { queueJob, queueBatch } = tables;
   return `with expired as materialized (

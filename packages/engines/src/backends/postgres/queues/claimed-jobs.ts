@@ -1,7 +1,9 @@
 /**
- * How statements return claimed jobs. They are joined into one column, because a row for each would cost more than a
- * small job. A claim returns its jobs only if they are small, for the reason in `locked-response.ts`. Otherwise a read
- * follows, in which a large payload has a row of its own, because joining it would copy it several times.
+ * Encodes and decodes claimed jobs in a response. All jobs are concatenated into one column, because the overhead of a
+ * row would exceed the size of a small job.
+ *
+ * A claim statement returns its jobs only if they are small (`locked-response.ts` explains why). Otherwise a second
+ * statement reads them. There, each large payload has its own row, because concatenation would copy it several times.
  */
 import type { ClaimedQueueJob } from '../../../ports/queue-store.ts';
 import type { Row } from '../client.ts';
@@ -27,13 +29,14 @@ const fields = (data: string): string =>
 
 export const FIELDS: string = fields('data::text');
 
-/** Null if the `size` of the `jobs` is too large for the response of their claim. `value` is then not computed. */
+/** SQL that yields `value` if the `jobs` are small enough for the response of a claim, and null otherwise. */
 export const ifSmall = (jobs: string, value: string): string =>
   `case when (select sum(${JOB_BYTES} + size) from ${jobs}) <= ${LOCKED_RESPONSE_MAX_BYTES} then ${value} end`;
 
 /**
- * Reads the jobs that a claim has left out. `$2` has their ids, and with `readsLists`, `$3` is its `keyQueue`. The
- * subquery hides the ids from the planner, which would take as long to estimate each of them as to read the jobs.
+ * The statement that reads claimed jobs which the claim's response did not include. `$2` has their ids. With
+ * `readsLists`, `$3` is the claim's `keyQueue`. The subquery hides the ids from the planner, which would take as long
+ * to estimate each id as to read the jobs.
  */
 export const claimedJobsRead = (tables: Tables, readsLists: boolean): string => `with claimed as materialized (
   select inbox, ${CLAIMED} from ${tables.queueJob} where id = any ((select string_to_array($2::text, '${SEPARATOR}'))::text[]) and ${IN_QUEUE}
@@ -63,7 +66,10 @@ export function claimedIn(rows: readonly Row[]): ClaimedQueueJob[] {
   return jobs;
 }
 
-/** Sets `waitedMs` from the column `waits`. It and `jobs`, of which some may be missing, have the order of `ids`. */
+/**
+ * Sets `waitedMs` of each job from `column`, the response's `waits`, which has a value for each of `ids`. `jobs` must
+ * be in the order of `ids`, but may lack some of them.
+ */
 export function withWaits(jobs: readonly ClaimedQueueJob[], ids: readonly string[], column: unknown): typeof jobs {
   const waits = fieldsIn(column);
   let at = 0;

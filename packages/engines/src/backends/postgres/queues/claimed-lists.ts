@@ -1,4 +1,4 @@
-/** The ends of a job's lists, as a claim returns them. */
+/** Reads the length and the last record of the journal and the inbox of claimed jobs. */
 import type { ClaimedLists } from '../../../ports/journal-store.ts';
 import { LAST_MAX_BYTES } from '../../support/claimed-lists.ts';
 import type { Tables } from '../schema.ts';
@@ -13,8 +13,8 @@ export type ListsRow = [
 ];
 
 /**
- * An expression for the jobs in `claimed`, which has their `id` and `inbox`. The statement's snapshot has all
- * their records, because a claim skips a job whose row has changed since.
+ * SQL for a JSON array with a `ListsRow` for each job of the CTE `claimed`, which must have `id` and `inbox`. The
+ * statement's snapshot has all records of these jobs, because a claim skips a job whose row changed after the snapshot.
  */
 export function claimedLists(tables: Tables, keyQueue: string): string {
   const small = `case when octet_length(record) <= ${LAST_MAX_BYTES} then record end`;

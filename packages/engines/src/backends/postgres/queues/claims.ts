@@ -30,7 +30,7 @@ export interface PostgresClaimOptions {
   readonly wakeups: Wakeups;
   readonly floors: ScanFloors;
   readonly query: Query;
-  /** Sends frequent statements, which take as long to plan as to run. */
+  /** Sends frequent statements, prepared if possible, because planning them takes as long as running them. */
   readonly batchQuery: BatchQuery;
   readonly renewalQuery: Query;
 }
@@ -39,11 +39,17 @@ export interface PostgresClaimOptions {
 const LOCK_TIMEOUT_MS = 50;
 const REMEMBERED_QUEUES_MAX = 1000;
 
-/** A claim with `versions` may write to the journals of its jobs, which needs the claim in their rows. */
+/**
+ * Whether a claim may put its jobs into a batch. A worker that sets `versions` may write to journals, and those writes
+ * check the claim in the job's own row.
+ */
 const mayBatch = ({ limit, versions, runningMax }: QueueClaimRequest, floors: Floors | undefined): boolean =>
   limit >= BATCH_MIN && versions === undefined && runningMax === undefined && floors?.allowsBatches !== false;
 
-/** Whether a job is released to the front of its queue. A claim in the same statement would not see it. */
+/**
+ * Whether the settlement releases its job to the front of the queue. A claim in the same statement would not see that
+ * job.
+ */
 const goesToFront = (settlement: QueueSettlement): boolean =>
   settlement.kind === 'release' && settlement.delayMs === 0 && settlement.follows === undefined;
 
@@ -56,7 +62,10 @@ export class PostgresClaims {
   readonly #query: Query;
   readonly #batchQuery: BatchQuery;
   readonly #renewalQuery: Query;
-  /** The queues from which this process has claimed a job with a key. The others get a simpler statement. */
+  /**
+   * The queues from which this process has claimed a job with a key. Only their exchanges use the more complex
+   * statement that passes slots to heirs.
+   */
   readonly #keyed = new LruMap<true>(REMEMBERED_QUEUES_MAX);
   /** False once the default isolation level is known to be `read committed`. */
   #needsPins = true;
@@ -82,19 +91,20 @@ export class PostgresClaims {
       const jobs = await this.#claimedJobs(queue, row);
       if (jobs.length > 0) return { ...(await this.exchange(queue, settlements)), jobs };
     }
-    // After many settlements, the claim needs a recent snapshot, or it would lock the jobs that others have claimed.
+    // Some claims are sent as a second statement. After many settlements, the snapshot of a shared statement would be
+    // stale, and the claim would lock jobs that other workers have claimed meanwhile. See also `goesToFront`.
     const isLarge = settlements.length >= BATCH_MIN && this.#keyed.get(queue) !== true;
     if (claim !== undefined && (isLarge || settlements.some(goesToFront))) {
       const settling = this.#exchange(queue, settlements, undefined);
       if (dependsOn(claim, settlements)) await settling;
       const claiming = this.#exchange(queue, [], claim);
-      // If one fails, the repeated request must find what the other has done.
+      // Waits for both statements even if one fails, so that the worker's retry sees what the other has done.
       await Promise.allSettled([settling, claiming]);
       const { rejected, hasKeptNone } = await settling;
       return { ...(await claiming), rejected, hasKeptNone };
     }
     const response = await this.#exchange(queue, settlements, claim);
-    // A worker that claims nothing will not take the jobs that it has returned or unblocked, so others are woken.
+    // Without a claim, this worker will not take the jobs that it has released or unblocked, so others are woken.
     if (claim === undefined && settlements.length > 0) this.#wakeups.notify(queue);
     return response;
   }
@@ -144,17 +154,21 @@ export class PostgresClaims {
       rejected: settlements.filter((each) => !isSettled(each)).map(({ id }) => id),
       dueInMs: isNull(row['due']) ? undefined : Math.max(0, Number(row['due'])),
       hasKeptNone: settling === 'deletions' && settled === undefined,
-      // Without notifications, the next claim is the quickest way to find new jobs.
+      // `isDrained` makes the worker wait for a wake-up. If notifications do not reach it, it should claim again
+      // instead.
       isDrained: row['drained'] === true && this.#wakeups.reaches(queue),
     };
   }
 
-  /** Returns the jobs of a claim in order. It reads them if the claim's response lacks any. */
+  /**
+   * Returns the jobs of a claim, in order. If the claim's response lacks any of them, a second statement reads them.
+   */
   async #claimedJobs(queue: string, response: Row, keyQueue?: string): Promise<readonly ClaimedQueueJob[]> {
     const ids = fieldsIn(response['ids']);
     if (ids.length === 0) return [];
     let [rows, jobs] = [[response] as readonly Row[], claimedIn([response])];
-    // Large jobs are left out. So is a job of a batch whose row has changed just before it was locked.
+    // The response has no jobs if they are too large. It also lacks a batched job whose row changed between the
+    // statement's snapshot and the lock.
     if (jobs.length < ids.length) {
       const statement = claimedJobsRead(this.#tables, keyQueue !== undefined);
       rows = await this.#query(statement, [queue, response['ids'], ...(keyQueue === undefined ? [] : [keyQueue])]);

@@ -8,7 +8,11 @@ const STATE = `case when state < 'waiting' then state when due_at > ${NOW} then 
 /** The public state of any job, for a statement that has the results of `lockedJobs`. */
 export const LOCKED_STATE: string = `case when id in (table batched) then 'running' else ${STATE} end`;
 
-/** @param json An expression of the type `jsonb` for the condition. */
+/**
+ * SQL for whether the current job meets a `JobCondition`.
+ *
+ * @param json A `jsonb` expression that holds the condition.
+ */
 export function meets(json: string, state: string = STATE): string {
   const until = (column: string, field: string): string =>
     `${epochMs(column)} <= coalesce((${json} ->> '${field}')::float8, 'infinity')`;
@@ -16,7 +20,7 @@ export function meets(json: string, state: string = STATE): string {
     and (state >= 'running' or ${until('due_at', 'finishedUntilMs')}))`;
 }
 
-/** Continues a `where` clause with the condition in the parameter number `at`, if there is one. */
+/** If `hasCondition`, extends a `where` clause with a test of the `JobCondition` in the parameter number `at`. */
 export const andMeets = (hasCondition: boolean, at: number, state?: string): string =>
   hasCondition ? ` and ${meets(`(select $${at}::text::jsonb)`, state)}` : '';
 

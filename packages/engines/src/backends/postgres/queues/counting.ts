@@ -1,12 +1,16 @@
-/** Runs a statement that counts in one queue for several queues. */
+/** Merges concurrent counting statements for different queues into one statement. */
 import { mergedReads } from '../../sql/merged-reads.ts';
 import type { Query } from '../client.ts';
 import { limit } from './fragments.ts';
 
-/** Matches a quoted name, which may contain anything, or the first parameter. */
+/** Matches the parameter `$1`. It also matches quoted identifiers, so that a `$1` inside one is not replaced. */
 const NAME_OR_QUEUE = /"[^"]*"|\$1\b/g;
 
-/** The planner expects one queue. If it expected more, it would compile the statement, which takes far longer. */
+/**
+ * Rewrites a statement for the queue `$1`, so that it runs for each queue of a JSON array in `$1`. The opaque limit
+ * keeps the planner's row estimate low. A higher estimate would trigger JIT compilation, which takes far longer than
+ * the query.
+ */
 const forEachQueue = (statement: string): string => `select listed.n::text as n, counted.* from (
   select * from unnest(array(select json_array_elements_text($1::text::json))) with ordinality given (name, n)
   ${limit('json_array_length($1::text::json)')}

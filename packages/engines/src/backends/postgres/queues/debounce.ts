@@ -1,4 +1,7 @@
-/** When the row `twin` is due after the duplicate `excluded` has replaced its payload. `given` has all new jobs. */
+/**
+ * SQL for the new `due_at` and `state` of a debounced job, in the `on conflict` clause of `add`. There, `twin` is the
+ * existing job, `excluded` is the new job that replaces its payload, and `given` has all new jobs.
+ */
 import { NOW } from './fragments.ts';
 
 interface Debounce {
@@ -14,8 +17,8 @@ export const DEBOUNCE: Debounce = {
 const WAIT_MAX_MS = `((select jsonb_object_agg(id, wait_max) from given) ->> excluded.id)::float8`;
 const LATEST = `coalesce(twin.added_at + ${WAIT_MAX_MS} * interval '1 millisecond', 'infinity')`;
 /**
- * Whether the debounced job is overdue. It then keeps its `due_at`, because an earlier time could be before the start
- * of the claims' scans (see `floors.ts`).
+ * Whether the existing job is due and has reached its `waitMaxMs`. It then keeps its `due_at`, because an earlier time
+ * could lie before the floor at which claims start to scan (see `floors.ts`).
  */
 const IS_OVERDUE = `greatest(${LATEST}, twin.due_at) <= ${NOW}`;
 

@@ -52,8 +52,8 @@ import {
 import { RANK, SUSPECT_RANK, TURN, URGENCY, USES_SLOT } from './tables.ts';
 
 /**
- * With the floors of `floors.ts`, `exchange` looks only this far ahead for due work. Completed claims leave dead index
- * entries up to their old deadline.
+ * While floors are in use (see `floors.ts`), an exchange looks only this far ahead for the next due time. A longer scan
+ * would be slow, because each completed job leaves a dead index entry at the old deadline of its claim.
  */
 const LOOK_AHEAD_MS = 1000;
 
@@ -71,28 +71,31 @@ export type Settling = 'none' | 'completions' | 'deletions' | 'mixed';
 
 export interface ExchangeShape {
   readonly settling: Settling;
-  /** Whether a settlement has `follows`. It may then also have a `record` or a `restart`. */
+  /** Whether any settlement has `follows`. Only those settlements can have a `record` or a `restart`. */
   readonly checksLists: boolean;
   readonly hasClaim: boolean;
-  /** Whether the claim returns the ends of the lists. `$7` is then its `keyQueue`. */
+  /** Whether the claim also returns each job's `ClaimedLists`. `$7` is then the claim's `keyQueue`. */
   readonly readsLists: boolean;
   /** Whether the claim may put its plain jobs into a batch. */
   readonly mayBatch: boolean;
   readonly runningMax: number | undefined;
   /** The versions to claim. A job without a version counts as 0. */
   readonly versions: readonly number[];
-  /** Whether finished jobs pass the slots of their ordered keys on. It needs settlements and a claim. */
+  /** Whether a finished job passes the slot of its ordered key to its heir. Requires both settlements and a claim. */
   readonly passesSlots: boolean;
   readonly floors: Floors | undefined;
 }
 
-/** Whether a claim must see these settlements, because they may return jobs, make room, or remove batches. */
+/**
+ * Whether a claim must run after these settlements, instead of concurrently. It must if they may make jobs claimable,
+ * make room under `runningMax`, or remove batches.
+ */
 export const dependsOn = (
   { versions, runningMax }: QueueClaimRequest,
   settlements: readonly QueueSettlement[],
 ): boolean => versions === undefined || runningMax !== undefined || settlements.some(({ kind }) => kind !== 'complete');
 
-/** The settlements. The parameter is large, so it is parsed once, by `PARSING`. */
+/** Refers to the settlements in `$2`. That parameter is large, so the CTE `PARSING` parses it only once. */
 const PARSED = '(table given)';
 const PARSING = `given as materialized ${GIVEN}`;
 /** The claims in `$2` for `completions` and `deletions`, where it maps each job's id to its claim's id. */
@@ -102,19 +105,25 @@ const MIXED_CLAIMS: GivenClaims = claimObjects(PARSED);
 const joined = (column: string, source: string): string =>
   `(select string_agg(${column}, '${SEPARATOR}') from ${source})`;
 
-/** A job that goes back to the front gets the time at which it was added, so its wait is not known. */
+/**
+ * Whether a job was returned to the front of the queue, by a release or a crash. That resets its `due_at` to
+ * `added_at`, so it is unknown how long the job has waited.
+ */
 const IS_RETURNED = '(last_start is not null and due_at = added_at)';
-/** For how many milliseconds a job of `picked` has been due, or -1. */
+/** For how many milliseconds a job of `picked` has been due, or -1 if that is unknown. */
 const WAITED = `case when is_returned then -1 else (date_part('epoch', ${NOW} - due_at) * 1000)::bigint end`;
 
-/** What a claim needs to know of a job that it has locked. */
+/** The columns that a claim selects for each candidate job that it locks. */
 const candidate = (rank: string, dueAt: string): string =>
   `ctid as tid, id, size + ${lengthOf('options')} + ${lengthOf('key')} as size, ${rank} as rank, ${dueAt} as due_at, seq, ${IS_PLAIN} as is_plain,
   ${IS_RETURNED} as is_returned`;
 
 /**
- * Finds locked rows without a lookup in the primary key. It misses a row that changed between the statement's snapshot
- * and its lock. The hashed test keeps a sequential scan, as planned for a small table, from taking quadratic time.
+ * A condition that finds the rows locked by the CTE `source` by their `ctid`, which saves a lookup in the primary key.
+ * It misses a row that changed between the statement's snapshot and the lock.
+ *
+ * The first test is logically redundant. The server evaluates it with a hash table, so that a sequential scan, which it
+ * may plan for a small table, does not take quadratic time.
  */
 const rowIn = (source: string): string =>
   `(ctid in (select tid from ${source})) is true and ctid = any (array(select tid from ${source}))`;
@@ -138,7 +147,10 @@ const RESTARTED = Object.entries({
   .map(([column, value]) => `${column} = ${value},`)
   .join('\n    ');
 
-/** Whether the claim has taken all jobs that it could see, and no settlement has added to them. */
+/**
+ * SQL for `QueueExchange.isDrained`: the claim has taken every job that it could see, and no settlement has made
+ * another job claimable.
+ */
 function isDrained({ settling, hasClaim, runningMax, passesSlots, floors }: ExchangeShape): string {
   if (!hasClaim || runningMax !== undefined || passesSlots || floors !== undefined) return 'false';
   const isReturned = settling === 'mixed' ? `exists (select from settled where state = 'waiting')` : 'false';
@@ -148,7 +160,9 @@ function isDrained({ settling, hasClaim, runningMax, passesSlots, floors }: Exch
 
 export class ExchangeStatements {
   readonly #tables: Tables;
-  /** The statements by their shape. Those that contain floors or a limit are not kept. */
+  /**
+   * Caches the statements by their shape. Those with floors or `runningMax` are not cached, because these values vary.
+   */
   readonly #exchanges = new Map<string, string>();
 
   constructor(tables: Tables) {
@@ -181,17 +195,17 @@ export class ExchangeStatements {
       earliest(`${job} where ${inState('running')}`),
       earliest(`${hint} where queue = $1`),
       firstExpiry(this.#tables),
-      // A claim that has failed to advance the queue's epoch is repeated soon.
+      // With `runningMax`, a claim gets nothing if another statement advanced the queue's epoch first. Retry it now.
       runningMax !== undefined && `(select ${NOW} where not exists (select from turn))`,
-      // So is a claim whose jobs have all just joined a batch of another worker.
+      // Also retry now if all candidates of the claim have just joined another worker's batch.
       hasClaim && `(select ${NOW} from ordinary where not exists (select from picked) limit 1)`,
-      // So is a claim that has missed a job, because the job changed just before it was locked.
+      // Also retry now if the claim has missed a job, because the job changed just before it was locked.
       hasClaim &&
         `(select ${NOW} where (select count(*) from picked where not ${isInBatch}) > (select count(*) from claimed))`,
-      // A statement does not see its own changes in the tables.
+      // The scans above do not see this statement's own changes, so those are read from its CTEs.
       hasSettlements && '(select min(due_at) from hints)',
       settling === 'mixed' && `(select min(due_at) from settled where state = 'waiting-time')`,
-      // A worker that gets jobs asks for more by itself.
+      // An heir that is already due counts only if nothing was claimed. A worker that gets jobs claims again anyway.
       passesSlots && `(select min(due_at) from inherited where due_at > ${NOW} or not exists (select from claimed))`,
     ];
     const parts = [
@@ -202,7 +216,7 @@ export class ExchangeStatements {
       hasClaim && this.#claim(shape),
       passesSlots && this.#inherit(),
       hasSettlements && hintsFor(this.#tables, passesSlots ? 'unpassed' : 'settled'),
-      // Jobs with lists are never in a batch.
+      // Settlements that check lists are for jobs with journals, which are never in a batch.
       hasSettlements &&
         !shape.checksLists &&
         batchRemoval(this.#tables, settling === 'mixed' ? MIXED_CLAIMS : CLAIM_IDS),
@@ -215,7 +229,7 @@ export class ExchangeStatements {
       topic: `'${ENDINGS}' || $1`,
       at: !hasClaim ? 3 : shape.readsLists ? 8 : 7,
       when: `exists (select from settled where state < 'running')`,
-      // The payload names all settlements.
+      // The notification's payload was built from all settlements, so it is correct only if none was rejected.
       isReady: `(select count(*) from settled) = (select count(*) from jsonb_object_keys(${PARSED}))`,
     });
     const summary = `select ${joined('id', 'settled')} as settled,
@@ -228,8 +242,9 @@ export class ExchangeStatements {
   }
 
   /**
-   * Like `exchange` without a claim, but reads nothing else, which could make a serializable transaction fail. With
-   * `idleMaxMs`, it also lowers the transaction's idle timeout to that value.
+   * The statement that settles jobs in an application's transaction. Unlike `exchange`, it does not look for due work,
+   * because those reads could make a serializable transaction fail. With `idleMaxMs`, it also lowers the transaction's
+   * idle timeout to that value.
    */
   settle(idleMaxMs: number | undefined): string {
     const timeout = idleMaxMs === undefined ? '' : `, ${idleTimeout(idleMaxMs)} as timeout`;
@@ -287,9 +302,9 @@ export class ExchangeStatements {
   }
 
   /**
-   * Locks the heirs: the next job of each ordered key whose only slot a finished job has held. Passing that slot on
-   * leaves the number of used slots unchanged, so it need not advance the epoch. The snapshot still shows the finished
-   * job as running.
+   * Defines the CTE `heirs`, which locks the next job of each ordered key whose slot a settled job has just freed.
+   * Passing the slot on leaves the number of used slots unchanged, so the statement need not advance the epoch. The
+   * count of used slots must be 1, because the snapshot still shows the finished job as running.
    */
   #heirs({ versions }: ExchangeShape): string {
     const job = this.#tables.queueJob;
@@ -303,7 +318,10 @@ export class ExchangeStatements {
 )`;
   }
 
-  /** Gives the slots to the heirs that were not claimed. Only a key whose slot has not passed on needs a hint. */
+  /**
+   * Gives their slots to the heirs that this statement has not claimed. Also defines `unpassed`, the settled jobs whose
+   * slot has not gone to an heir. Only their keys need a hint.
+   */
   #inherit(): string {
     return `inherited as (
   update ${this.#tables.queueJob} set state = ${stateAt('due_at')}, due_at = greatest(due_at, ${NOW})
@@ -315,8 +333,9 @@ export class ExchangeStatements {
   }
 
   /**
-   * The subqueries are materialised, because the planner could otherwise repeat them and exceed the limit. The visible
-   * `CLAIM_MAX` keeps the estimated cost below the threshold of JIT.
+   * The CTEs that lock, pick and claim jobs. They are materialised, because the planner could otherwise run them more
+   * than once and exceed the claim's limit. The constant limit `CLAIM_MAX` keeps the estimated cost below the threshold
+   * for JIT compilation.
    */
   #claim({ mayBatch, runningMax, passesSlots, floors, versions }: ExchangeShape): string {
     const { queue, queueJob: job } = this.#tables;
@@ -327,7 +346,8 @@ export class ExchangeStatements {
   order by ${RANK}, due_at, seq ${limit(count)} for update skip locked) locked`;
     const next = (ranks: readonly string[], count: string): string =>
       `select * from (${ranks.map((rank) => locked(rank, count)).join(' union all ')} ${limit(count)}) next limit ${CLAIM_MAX}`;
-    // A scan can start at a floor only within one rank, so the default priority gets a scan of its own.
+    // A floor can bound an index scan only if the rank is fixed. So the default priority, which most jobs have, gets a
+    // scan of its own.
     const urgencies: readonly (readonly [first: number, last: number])[] =
       floors === undefined
         ? [[-PRIORITY_MAX, PRIORITY_MAX]]
@@ -365,7 +385,7 @@ export class ExchangeStatements {
 )`;
   }
 
-  /** The server reads `batched` only if the jobs are small enough for the response. */
+  /** The CTEs that claim jobs as a batch. The server evaluates `batched` only if the jobs fit into the response. */
   #batch(): string {
     return `${batchDecision(this.#tables)}, batched as materialized (
   select ${CLAIMED} from ${this.#tables.queueJob} where ${rowIn(`picked where ${JOINS_BATCH}`)}
@@ -373,7 +393,8 @@ export class ExchangeStatements {
   }
 
   /**
-   * How many more jobs may run. The count is exact, because only a statement that advances the queue's epoch may claim.
+   * Defines the CTE `room`: how many more jobs may run under `runningMax`. It is 0 unless this statement advances the
+   * queue's epoch, so concurrent claims cannot use the same room.
    */
   #room(runningMax: number): string {
     return `${turn(this.#tables, '(select count(*) from settled) >= 0')}, room as materialized (

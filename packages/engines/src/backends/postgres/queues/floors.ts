@@ -1,11 +1,10 @@
 /**
- * Keeps claims quick while an old snapshot prevents vacuum. Every job then leaves dead entries at the start of the
- * index
- * ranges that workers read, and a scan has to visit the row of each.
+ * Keeps claims quick while an old snapshot prevents vacuum. Every processed job then leaves dead entries at the start
+ * of the index ranges that workers scan, and a scan has to visit the row of each entry.
  *
- * A probe reads the first live entry of these ranges from time to time. While that is slow, statements start at the
- * times that it has found. A job that appears before them, because it was returned or committed late, waits for the
- * next probe.
+ * A periodic probe reads the `due_at` of the first live entry in each range. While probes are slow, statements start
+ * their scans at these times, the floors. A job can still appear below a floor, if it is returned to the front or its
+ * `add` commits late. It then waits for the next probe.
  */
 import { LruMap } from '@quorate/patterns/resilience';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
@@ -17,7 +16,10 @@ export interface Floors {
   /** The floor for delayed jobs, running jobs and hints. */
   readonly timed: number;
   readonly completed: number;
-  /** Batches cannot have a floor, because none may be missed. So none is added while their dead rows slow scans down. */
+  /**
+   * False while dead rows make the table of batches slow to read. Scans of that table cannot use a floor, because they
+   * must not miss a batch, so claims stop making batches instead.
+   */
   readonly allowsBatches: boolean;
 }
 
@@ -31,7 +33,7 @@ const PAUSE_MIN_MS = 1000;
 const PAUSE_MAX_MS = 5000;
 /** If probes fail or hang, floors are dropped after this time. */
 const VALID_MS = 2 * PAUSE_MAX_MS;
-/** A queue with fewer claimed jobs than this is not probed. */
+/** A queue is probed only after this process has claimed this many of its jobs since the last fast probe. */
 const CLAIMED_MIN = 1000;
 const QUEUES_MAX = 1000;
 
@@ -56,14 +58,14 @@ export class ScanFloors {
     this.#probe = probe;
   }
 
-  /** Returns undefined if scans should start at the beginning. */
+  /** Returns the floors of a queue, or undefined if its scans should start at the beginning. */
   of(queue: string): Floors | undefined {
     const { slowProbes = 0, found } = this.#queues.get(queue) ?? {};
     const isValid = found !== undefined && this.#env.clock.monotonic() - found.at < VALID_MS;
     return isValid && slowProbes >= SLOW_PROBES_MIN ? found.floors : undefined;
   }
 
-  /** Reports an exchange, and starts a probe in the background if one is due. */
+  /** Records how many jobs an exchange has claimed, and starts a probe in the background if one is due. */
   exchanged(queue: string, claimed: number): void {
     const probed = this.#queues.get(queue) ?? { claimed: 0, slowProbes: 0, nextProbeAt: Number.NEGATIVE_INFINITY };
     this.#queues.set(queue, probed);
@@ -74,7 +76,7 @@ export class ScanFloors {
 
   async #refresh(queue: string, probed: Probed): Promise<void> {
     probed.nextProbeAt = Number.POSITIVE_INFINITY;
-    // The exchanges report a failure of the server.
+    // A failed probe is ignored. If the server is down, the exchanges report that.
     const [row] = await this.#query(this.#probe, [queue]).catch(() => []);
     const now = this.#env.clock.monotonic();
     const ms = Number(row?.['ms'] ?? 0);

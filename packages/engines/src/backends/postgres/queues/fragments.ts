@@ -4,14 +4,17 @@ import { HAS_SLOT, QUEUE_NAME, RANK, TURN } from './tables.ts';
 
 export { ascii } from '../../support/ascii-json.ts';
 
-/** Unlike `clock_timestamp()`, it can bound an index scan. Unlike `now()`, it advances within a transaction. */
+/**
+ * The current time. Unlike `clock_timestamp()`, it can bound an index scan. Unlike `now()`, it advances within a
+ * transaction.
+ */
 export const NOW = 'statement_timestamp()';
 export const after = (ms: string): string => `${NOW} + ${ms}::float8 * interval '1 millisecond'`;
 export const epochMs = (time: string): string => `floor(extract(epoch from ${time}) * 1000)::bigint`;
 
-/** A limit that the planner cannot see makes it follow the index, even if it expects few rows. */
+/** A `limit` clause whose value the planner cannot see. It then follows the index, even if it expects few rows. */
 export const limit = (count: string | number): string => `limit (select ${count}::bigint)`;
-/** Finds rows by primary key. A join could be planned as a quadratic loop. */
+/** A condition that finds the jobs of `source` by primary key. A join could be planned as a quadratic loop. */
 export const idIn = (source: string): string => `id = any (array(select id from ${source}))`;
 export const asJson = (source: string): string => `(select coalesce(json_agg(each), '[]') from ${source} each)::text`;
 export const stateAt = (dueAt: string): string => `case when ${dueAt} > ${NOW} then 'waiting-time' else 'waiting' end`;
@@ -19,7 +22,7 @@ export const inState = (state: string): string => `queue = $1 and state = '${sta
 
 export const IN_QUEUE: string = `${QUEUE_NAME} = $1`;
 export const IDS: string = `id = any (array(select json_array_elements_text($2::text::json))) and ${IN_QUEUE}`;
-/** `$2` is an object with an entry for each job id. */
+/** The parameter `$2`, for statements in which it is a JSON object with an entry for each job id. */
 export const GIVEN = '(select $2::text::jsonb)';
 /** Finds the jobs whose own rows have the given claims. `heldJobs` also finds those in batches. */
 export const FENCED: string = `id = any (array(select jsonb_object_keys(${GIVEN}))) and ${IN_QUEUE}
@@ -30,8 +33,9 @@ export const since = (floorMs: number | undefined): string =>
   floorMs === undefined ? '' : `and due_at >= to_timestamp(${floorMs / 1000})`;
 
 /**
- * Inserts hints for the keys of the `changed` jobs. One is due now. A delayed job of an unordered key gets a second,
- * without a priority, for when it is due.
+ * Defines the CTE `hints`, which asks `maintain` to reassign the slots of the keys of the jobs in `changed`. Jobs that
+ * have a slot are skipped. Each key gets a hint that is due now. A delayed job of an unordered key adds a second hint,
+ * without a priority, for the time at which that job is due.
  */
 export const hintsFor = ({ queueHint }: Tables, changed: string): string => `hints as (
   insert into ${queueHint} (queue, key, due_at, priority)
@@ -60,7 +64,7 @@ export const dueAt = (delayMs: string, runAtMs: string): string =>
 export const hasRecords = ({ queueList }: Tables, count: string): string =>
   `(${count} = 0 or (select true from ${queueList} where id = job.id and list = 'journal' and position = ${count} - 1))`;
 
-/** Whether no unfinished job of a queue has a key. Both are expressions. */
+/** SQL for whether `queue` has no unfinished job with the key `key`. Both arguments are SQL expressions. */
 export function lacksKeyJobs({ queueJob }: Tables, key: string, queue: string): string {
   const first = (condition: string): string =>
     `(select true from ${queueJob} where key = ${key} and ${QUEUE_NAME} = ${queue} and ${condition} limit 1)`;

@@ -38,11 +38,12 @@ const optional = (parameter: string, statement: string): string =>
   `if ${parameter} is not null then ${statement} end if;`;
 
 const digest = (text: string): string => `encode(sha256(${utf8(text)}), 'hex')`;
-/** The digest from which the stored form of the parameter `id` is taken. */
+/** SQL for the digest of `queue` and the function's parameter `id`. A prefix of it is the stored id (`storedIdOf`). */
 const storedId = (queue: string): string => digest(`${digest(queue)} || ',' || ${digest('id')}`);
 
 /**
- * The key is the id of the run's job, as for a signal from a transaction. So all requests for one run keep their order.
+ * PL/pgSQL that validates a request for a run, and selects its intake queue and ordered key. The key is the id of the
+ * run's job, as for a signal sent in a transaction, so all requests for one run keep their order.
  */
 const OF_RUN = `${check(`char_length(workflow) between 1 and 100 and strpos(workflow, '/') = 0`, 'workflow must have 1 to 100 characters and no "/"')}
 ${checkWhenUsed}

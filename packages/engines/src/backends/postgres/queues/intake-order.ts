@@ -10,7 +10,10 @@ export const isBehindIntake = ({ behind }: OrderedQueueJob): boolean => behind !
 export const intakeFieldsOf = ({ behind }: OrderedQueueJob): object | undefined =>
   behind && { intake: behind.queue, intake_key: behind.key, intake_id: behind.idPrefix };
 
-/** Finds the jobs that must wait. No hexadecimal digit follows "g". */
+/**
+ * Defines the CTE `overtaking`: the new jobs that have an unfinished intake job with the same key or id prefix ahead of
+ * them. Ids are hexadecimal, so appending "g" gives the upper bound of a prefix.
+ */
 export const overtaking = (tables: Tables): string => `overtaking as materialized (
   select id from json_to_recordset($2::text::json) as jobs (id text, intake text, intake_key text, intake_id text)
   where intake_key is not null and not ${lacksKeyJobs(tables, 'intake_key', 'intake')}

@@ -76,7 +76,10 @@ export class PostgresJournals {
     };
   }
 
-  /** A job that is appending is often locked, and `extend` skips locked jobs. So this renews a claim that needs it. */
+  /**
+   * Appends records to journals, and renews the claims that have less than half of `ttlMs` left. `extend` may miss
+   * these claims, because it skips locked jobs, and each append locks its job.
+   */
   async append(queue: string, writes: readonly JournalWrite[], ttlMs: number): Promise<(number | undefined)[]> {
     const statement = writes.some(({ closesInbox }) => closesInbox) ? this.#sql.appendClosing : this.#sql.append;
     const [row] = await this.#queries.workerBatch(writes.length)(statement, [
@@ -96,8 +99,9 @@ export class PostgresJournals {
   }
 
   /**
-   * Above `read committed`, a transaction does not see the records that were written after its snapshot. So if the
-   * lists seem not to fit, they are checked again from outside. A failover in between would end the transaction.
+   * Appends a record in an application's transaction. Above `read committed`, the transaction does not see records that
+   * were written after its snapshot, so its check of the journal and the inbox can fail wrongly. That check is then
+   * repeated on another connection. A failover between check and write would end the transaction.
    */
   async appendWithin(query: Query, queue: string, write: JournalWrite, idleMaxMs: number): Promise<boolean> {
     const { queueJob } = this.#tables;
@@ -118,8 +122,9 @@ export class PostgresJournals {
   }
 
   /**
-   * `$2` is the time within which a claim needs renewal, and `parametersOf` returns the others. The lock keeps the claim
-   * from passing to a worker that would read the journal before this commits.
+   * The CTEs that lock the jobs and insert their journal records. A claim needs renewal if it expires within `$2`
+   * milliseconds. `parametersOf` returns `$3` to `$5`. The lock keeps the claim from passing to another worker, which
+   * would read the journal before this write commits.
    */
   #appending(): string {
     const { queueJob, queueList } = this.#tables;
@@ -149,8 +154,8 @@ export class PostgresJournals {
   }
 
   /**
-   * The lock keeps `maintain` from ending the claim before this commits. It neither waits for a transaction of the run,
-   * nor keeps the claim from being renewed.
+   * Appends records to outputs. The `for key share` lock keeps `maintain` from ending the claim before this write
+   * commits. That weak lock does not wait for an open transaction of the run, and does not block renewals.
    */
   async appendOutput(queue: string, writes: readonly OutputWrite[]): Promise<boolean[]> {
     const { queueJob, queueList } = this.#tables;
@@ -243,14 +248,14 @@ select id, 'locked', null from ${queueJob} where ${ids} and id not in (select id
   }
 
   async idsWithPrefix(queue: string, prefixes: readonly string[]): Promise<string[]> {
-    // No hexadecimal digit follows "g".
+    // Ids are hexadecimal, so appending "g" gives the upper bound of a prefix.
     const statement = `select id from json_array_elements_text($2::text::json) prefix, lateral (
   select id, seq from ${this.#tables.queueJob} where id >= prefix and id < prefix || 'g' and ${IN_QUEUE} offset 0) jobs order by seq`;
     return (await this.#queries.worker(statement, [queue, JSON.stringify(prefixes)])).map((row) => row['id'] as string);
   }
 
   async payloadWithin(query: Query, queue: string, id: string): Promise<string | undefined> {
-    // The prefix keeps an ORM from parsing the JSON.
+    // The `=` prefix keeps an ORM from parsing the payload as JSON.
     const statement = `select '=' || data::text as payload from ${this.#tables.queueJob} where id = $2 and ${IN_QUEUE}`;
     const [row] = await query(statement, [queue, id]);
     return (row?.['payload'] as string | undefined)?.slice(1);
@@ -269,8 +274,8 @@ select id, 'locked', null from ${queueJob} where ${ids} and id not in (select id
   }
 
   /**
-   * The statement of `load`. Each row has the number of its read. A negative number says that the read's `keyQueue` has
-   * no job of that key.
+   * The statement of `load`. The column `n` of each row is the number of its read, from 1. An extra row with `-n` says
+   * that the read's `keyQueue` has no unfinished job whose key is the read's `id`.
    */
   #loading(): string {
     const { queueList } = this.#tables;
@@ -291,9 +296,10 @@ select id, 'locked', null from ${queueJob} where ${ids} and id not in (select id
 }
 
 /**
- * Jobs are locked in the order of their ids, as by other statements.
+ * Returns the parameters `$3` to `$5` of `#appending`. The writes are sorted by job id, so that this statement locks
+ * jobs in the same order as others do.
  *
- * @param checksLists False if the lists are known to have what the writes follow.
+ * @param checksLists Pass false to skip the checks of the journal and the inbox, if they have been made separately.
  */
 function parametersOf(writes: readonly JournalWrite[], checksLists: boolean = true): string[] {
   const sorted = writes.toSorted((a, b) => (a.id < b.id ? -1 : 1));

@@ -1,7 +1,8 @@
 /**
- * At `repeatable read` and above, a transaction cannot complete a job whose row has changed since its snapshot. So the
- * row of a pinned claim is not renewed. It gets its latest possible deadline once, and the renewals go to a hint. When
- * that hint is due, the worker has failed, and the deadline is brought forward.
+ * Pins claims. At `repeatable read` and above, a transaction cannot complete a job whose row has changed since its
+ * snapshot. So the row of a pinned claim is not renewed. It gets its latest possible deadline once, and renewals update
+ * a row in the table of hints instead. If that hint becomes due, the worker has stopped renewing, and `pinExpiry` makes
+ * the claim expire.
  */
 import type { Tables } from '../schema.ts';
 import { heldJobs, keptRunning } from './batches.ts';
@@ -16,7 +17,10 @@ export const IS_PINNED: string = `(${GIVEN} -> id -> 'isPinned' is not null)`;
 
 const USES_SNAPSHOTS = `current_setting('default_transaction_isolation') not like 'read%'`;
 
-/** `$2` has the claim, `$3` is its TTL, `$4` its longest time, and `$5` whether to ignore the isolation level. */
+/**
+ * The statement that pins the claim in `$2`. `$3` is its TTL, and `$4` the longest time for which it can be extended.
+ * `$5` forces the pin, even if the default isolation level does not need it.
+ */
 export const pinStatement = (tables: Tables): string => `with pinned as (
   update ${tables.queueJob} set due_at = ${after('$4')}, ${keptRunning(tables)}
   where ${heldJobs(tables)} and ($5::boolean or ${USES_SNAPSHOTS}) returning id, last_claim
@@ -24,13 +28,16 @@ export const pinStatement = (tables: Tables): string => `with pinned as (
   insert into ${tables.queueHint} (queue, key, due_at) select $1::text, ${PIN_KEY}, ${after('$3')} from pinned
 ) select exists (select from pinned) as pinned, ${USES_SNAPSHOTS} as needed`;
 
-/** A part of `extend`. */
+/** The CTE of `extend` that renews pinned claims, by moving the due time of their hints. */
 export const pinRenewal = ({ queueJob, queueHint }: Tables): string => `pins as (
   update ${queueHint} set due_at = ${after('$3')}
   where queue = $1 and key = any (array(select ${PIN_KEY} from ${queueJob} where ${FENCED} and ${IS_PINNED}))
 )`;
 
-/** Keeps the hint of a job that is locked. */
+/**
+ * The statement that expires the pinned claims whose hints are due, and deletes those hints. It skips a locked job, and
+ * keeps its hint for a later call.
+ */
 export function pinExpiry({ queueJob, queueHint }: Tables): string {
   const held = `${queueJob} where id = any (array(select substr(key, ${PREFIX.length + 1}, 24) from due)) and ${IN_QUEUE}
     and state = 'running' and ${PIN_KEY} = any (array(select key from due))`;

@@ -78,10 +78,16 @@ export interface PostgresQueueOptions {
   readonly prepares: boolean | undefined;
 }
 
-/** How long a statement waits for a row lock before it gives its connection back. Batches also wait for each other. */
+/**
+ * How long an `add` waits for a row lock before it releases its connection and retries. An `add` of several jobs waits
+ * longer, because overlapping calls also wait for each other.
+ */
 const LOCK_TIMEOUT_MS = 50;
 const BATCH_LOCK_TIMEOUT_MS = 2000;
-/** The ids of more duplicates may not fit into a socket's buffer. See `locked-response.ts`. */
+/**
+ * An `add` returns an id for each duplicate. With more jobs than this, that response may not fit into the socket's
+ * buffer. See `locked-response.ts`.
+ */
 const TWINS_IN_BUFFER_MAX = 1500;
 
 const CURSOR = /^([a-z-]+) (-?[0-4]?\d{1,18}) (\d{4,5}-\d\d-\d\dT[\d:.+-]+) (\d{1,18})$/;
@@ -104,7 +110,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
   readonly #mergedQuery: Query;
   /** Sends the statements of workers, which can use the reserved connection. */
   readonly #workerQuery: Query;
-  /** Sends frequent statements, which take as long to plan as to run. */
+  /** Sends frequent statements, prepared if possible, because planning them takes as long as running them. */
   readonly #batchQuery: BatchQuery;
   readonly #claims: PostgresClaims;
   readonly #batcher: AddBatcher;
@@ -153,7 +159,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     if (!isNull(row?.['overtaking'])) throw new IntakeAheadError(listIn<string>(row?.['overtaking']));
     if (row?.['stopping'] === true) throw jobStopping();
     if (!isNull(row?.['used'])) throw new UsedIdsError(new Map(listIn<[string, string]>(row?.['used'])));
-    // There is no row if an earlier attempt has added the job.
+    // `addPlain` returns no row if an earlier attempt of this request has already added the job.
     if (tx === undefined) this.#wakeups.wrote(queue, row ?? { notified: false });
     else this.#wakeups.notifyAfterTransaction(queue);
     if (!jobs.some(mayCollide)) return jobs.map(({ id }) => id);
@@ -166,7 +172,8 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
 
   #insert(queue: string, jobs: readonly NewQueueJob[], [statement, values = []]: Parameters<Query>): ReturnType<Query> {
     const notifying = `${statement}, ${notifiedColumn(this.#tables, { topic: '$1', at: values.length + 1 })}`;
-    // Without duplicates or intake jobs to look for, the statement reads no table, so its plan suits any size.
+    // The argument is the number of lookups. A statement that looks for neither duplicates nor intake jobs reads no
+    // table, so any cached plan suits it.
     const query = this.#batchQuery(jobs.some(mayCollide) || jobs.some(isBehindIntake) ? jobs.length : 0);
     return untilUnlocked(this.#env, 'PostgreSQL', () =>
       query(notifying, [...values, ...this.#wakeups.parametersFor(queue)]).catch((error: unknown) =>

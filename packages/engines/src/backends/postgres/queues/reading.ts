@@ -11,7 +11,7 @@ import { HAS_SLOT, PHASE, RANK, TURN, USES_SLOT } from './tables.ts';
 const exceeds = (valueMaxBytes: number | string | undefined): string =>
   valueMaxBytes === undefined ? 'false' : `(size > ${valueMaxBytes} or ${lengthOf('result')} > ${valueMaxBytes})`;
 
-/** Needs the columns `abridged` and `batched`. */
+/** The select list of a `StoredRow`. Its source must have the boolean columns `abridged` and `batched`. */
 const storedColumns = (
   tables: Tables,
 ): string => `id, key, attempt + batched::int as attempt, crashes, priority, keeps_slot,
@@ -24,7 +24,10 @@ const storedColumns = (
 const WEIGHT = `case when abridged then 0 else size + ${lengthOf('result')} end + ${['options', 'progress', 'error'].map(lengthOf).join(' + ')}`;
 const POSITION = ['state', RANK, 'due_at', 'seq'];
 
-/** The stored states of each public one, in the order in which a job moves through them. `batched` counts as one. */
+/**
+ * The stored states that make up each public state, in the order in which a job moves through them. `batched` is not a
+ * value of the column `state`, and stands for the jobs in batches.
+ */
 export const STORED_STATES: Readonly<Record<QueueJobState, readonly string[]>> = {
   waiting: ['waiting-key', 'waiting-time', 'waiting'],
   delayed: ['waiting-key', 'waiting-time'],
@@ -35,8 +38,8 @@ export const STORED_STATES: Readonly<Record<QueueJobState, readonly string[]>> =
 };
 
 /**
- * A condition for the jobs of a stored state that are in the public `state`. Outside batches, they are one range of the
- * index.
+ * A condition for the jobs that are in the state `stored` and have the public `state`. Except for `batched`, they are
+ * one range of the index.
  */
 function range(tables: Tables, stored: string, state: QueueJobState): string {
   if (stored === 'batched') return batchedJobs(tables);
@@ -63,8 +66,8 @@ export class ReadingStatements {
   }
 
   /**
-   * `$2` is the limit. With a cursor, the page starts in its stored state, and `$3` to `$5` are its other parts. `more`
-   * says whether jobs follow the page.
+   * The statement that lists one page of jobs. `$2` is the limit. With a cursor, the page starts in `cursorState`,
+   * after the rank `$3`, the `due_at` `$4` and the `seq` `$5`. The column `more` says whether jobs follow the page.
    */
   list(
     state: QueueJobState,
@@ -76,7 +79,8 @@ export class ReadingStatements {
     const beyond = isReversed ? '<' : '>';
     const period = finished('>=', sinceMs) + finished('<', untilMs);
     const position = '$4::text::timestamptz, $5::bigint';
-    // The comparison bounds the scan only if it starts at the first column that is not fixed.
+    // A row comparison bounds an index scan only if it starts at the first column that is not fixed. The rank varies
+    // only in the stored state `waiting`, and is 0 in the others.
     const afterCursor =
       cursorState === 'waiting' || cursorState === 'batched'
         ? `and (${RANK}, due_at, seq) ${beyond} ($3::bigint, ${position})`
@@ -88,7 +92,7 @@ export class ReadingStatements {
       (stored, part) => `(select *, ${part} as part, ${stored === 'batched'} as batched from ${this.#tables.queueJob}
   where ${range(this.#tables, stored, state)}${period} ${stored === cursorState ? afterCursor : ''} order by ${order} ${count})`,
     );
-    // The cursor is made before `state` gets its public meaning.
+    // The cursor needs the stored state, so it is built before `storedColumns` maps `state` to the public one.
     return `with found as materialized (
   select *, ${exceeds(valueMaxBytes)} as abridged,
     concat_ws(' ', case when batched then 'batched' else state end, ${RANK}, to_json(due_at) #>> '{}', seq) as cursor
@@ -115,13 +119,16 @@ export class ReadingStatements {
 ) found order by part, turn, seq ${limit('$3')}`;
   }
 
-  /** `$2` is the key, `$3` the limit, and `$4` the `seq` before which to start, or null. */
+  /** Lists the dead letters of the key `$2`, up to the limit `$3`. `$4` is the `seq` before which to start, or null. */
   listDeadOfKey(): string {
     return `select id, seq::text as cursor from ${this.#tables.queueJob} where key = $2 and ${IN_QUEUE} and state = 'dead'
   and seq < coalesce($4::bigint, ${Number.MAX_SAFE_INTEGER}) order by seq desc ${limit('$3')}`;
   }
 
-  /** Jumps through the index from one version or priority to the next. */
+  /**
+   * The statement for how long the longest-waiting job has been due. It skips through the index, and reads only the
+   * first job of each version and priority.
+   */
   waitingMs(): string {
     const job = this.#tables.queueJob;
     const head = (condition: string): string =>
@@ -133,7 +140,10 @@ export class ReadingStatements {
 ) select floor(extract(epoch from ${NOW} - least(${NOW}, (select min(due_at) from heads), ${first('waiting-key')}, ${first('waiting-time')})) * 1000)::text as ms`;
   }
 
-  /** The order keeps the planner from scanning the table in the hope of reaching the limit early. */
+  /**
+   * Counts the jobs in each state, up to the limit `$2`. The `order by` forces an index scan. Without it, the planner
+   * would scan the table in the hope of reaching the limit early.
+   */
   counts(): string {
     const { queue, queueJob: job } = this.#tables;
     const counts = Object.entries(STORED_STATES).map(([state, stored]) => {
@@ -146,7 +156,7 @@ export class ReadingStatements {
     return `select ${counts.join(',\n  ')}, exists (select from ${queue} where name = $1 and paused) as paused`;
   }
 
-  /** Jumps through the index from one name to the next. */
+  /** Lists the queue names. It skips through the index from one name to the next, instead of reading every job. */
   names(): string {
     const { queue, queueJob: job } = this.#tables;
     return `with recursive names (name) as (

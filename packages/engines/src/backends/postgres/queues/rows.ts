@@ -19,7 +19,7 @@ import type { Settling } from './exchange.ts';
 import { ascii } from './fragments.ts';
 import { intakeFieldsOf } from './intake-order.ts';
 
-/** The fields that are stored below. */
+/** Makes the compiler report a new field of `NewQueueJob`, which `rowOfJob` must then handle. */
 type StoredJob = EveryField<
   NewQueueJob,
   | 'id'
@@ -40,7 +40,7 @@ type StoredJob = EveryField<
   | 'terms'
 >;
 
-/** The payload is sent separately. */
+/** Converts a job to its element of the parameter `$2` of `add`. The payload is sent separately, in `$3`. */
 export const rowOfJob = (job: StoredJob, offsetUs: number): object => ({
   id: job.id,
   key: job.key,
@@ -106,7 +106,7 @@ export const keyedIn = (rows: readonly Readonly<Record<string, unknown>>[], limi
 const fieldsOf = (restart: JobRestart | undefined): object | undefined =>
   restart && { data: ascii(restart.data), journal: restart.journalFrom, inbox: restart.inboxFrom, ...restart.signals };
 
-/** The parameter that the statements call `GIVEN`. */
+/** Encodes claims or settlements as a JSON object by job id. Statements read it as `GIVEN`. */
 export function byId(claims: readonly (QueueClaim | QueueSettlement)[]): string {
   const entries = claims.map((each) => {
     const entry = {

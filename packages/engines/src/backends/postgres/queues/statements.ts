@@ -2,9 +2,10 @@
  * The SQL of job queues. Each operation is one statement without session state, so it works through a pooler. `$1` is
  * always the name of the queue. Lists are passed and returned as JSON text, which all drivers treat alike.
  *
- * Only `maintain` gives a job a free slot of its key. Any statement that adds a job to a key or frees a slot also
- * inserts a hint. `maintain` sees a hint exactly when it sees the change, so no key is forgotten, and adding a job
- * locks nothing.
+ * Only `maintain` assigns the free slots of a key. Any statement that adds a job to a key or frees a slot also inserts
+ * a hint for that key. The hint commits together with the change, so `maintain` misses no key, and adding a job locks
+ * nothing.
+ *
  * The statements that make and end claims are in `exchange.ts`.
  */
 
@@ -43,16 +44,22 @@ import { PHASE, RANK, TURN, USES_SLOT } from './tables.ts';
  * missed.
  */
 const FLOOR_MARGIN_MS = 1000;
-/** A probe looks at this many waiting jobs that have a priority. If there are more, claims get no floor. */
+/**
+ * A probe reads up to this many waiting jobs with a positive priority, and as many with a negative one. If it reaches
+ * the limit, the floor for claims is 0, so they scan from the start.
+ */
 const PROBED_MAX = 1000;
 
 const IS_STOPPING = `exists (select from former where state = 'running')`;
 
-/** The position in an `add` of the job that has the same value in this column. A join could take quadratic time. */
+/**
+ * SQL for the position, among the jobs passed to `add`, of the job whose `column` matches the current row. Uses a JSON
+ * map, because a join could take quadratic time.
+ */
 const positionBy = (column: string): string =>
   `((select jsonb_object_agg(${column}, n) from given where ${column} is not null) -> ${column})`;
 
-/** For each duplicate of an `add`, its position and the id of the job that it has joined. */
+/** SQL for a JSON list with a pair for each duplicate in an `add`: its position, and the id of the existing job. */
 const TWIN_IDS = `to_json(array(select json_build_array(${positionBy('dedupe_key')}, id)
     from (select dedupe_key, id from added where dedupe_key is not null union all table twins) kept
     where ${positionBy('id')} is null))::text`;
@@ -62,26 +69,29 @@ const IS_UNBATCHED = idIn('locked where id not in (table batched)');
 const REDRIVEN = `state = case when key is null or keeps_slot then 'waiting' else 'waiting-key' end, keeps_slot = false,
     due_at = ${NOW}, attempt = 0, crashes = 0`;
 
-/** How an expired claim ends. */
+/** The assignments that end an expired claim. The job returns to the front, or is cancelled if that was requested. */
 const RECOVERED = `crashes = crashes + 1, state = case when cancelling then 'cancelled' else 'waiting' end,
     due_at = case when cancelling then ${NOW} else added_at end`;
 
 export interface AddShape {
   /** Whether other senders may add the same jobs. */
   readonly mayCollide: boolean;
-  /** Whether some take the place of a cancelled job. It implies `mayCollide`. */
+  /** Whether any new job may replace a cancelled job with the same id. It implies `mayCollide`. */
   readonly replacesCancelled: boolean;
-  /** Whether some have a fingerprint. It implies `mayCollide`. */
+  /** Whether any new job has a fingerprint. It implies `mayCollide`. */
   readonly hasFingerprints: boolean;
-  /** Whether some have a `waitMaxMs`. It implies `mayCollide`. */
+  /** Whether any new job has a `waitMaxMs`. It implies `mayCollide`. */
   readonly limitsWait?: boolean;
   /** How long to wait for a row lock. Undefined in a transaction of the application. */
   readonly lockTimeoutMs: number | undefined;
-  /** Whether a job has terms. `$4` is then their prefix. */
+  /** Whether any new job has search terms. `$4` is then the result of `termPrefixOf`. */
   readonly isIndexed: boolean;
-  /** Whether the response can be so large that the server must give up on a client that does not read it. */
+  /**
+   * Whether the response may not fit into the socket's buffer. The statement then sets a TCP timeout, so that a client
+   * that stops reading cannot keep its locks.
+   */
   readonly mayStall: boolean;
-  /** Whether some must not overtake the jobs of an intake. */
+  /** Whether any new job has `behind`, and so must not overtake the jobs of an intake. */
   readonly checksIntake: boolean;
 }
 
@@ -99,10 +109,11 @@ values ($1, $2, $3::int, $4::text::json, $5::text::json, octet_length($4::text),
   }
 
   /**
-   * `$2` lists the jobs, and `$3` their payloads, which could not be extracted from an object if they contain NUL.
+   * The statement that adds jobs. `$2` lists the jobs, and `$3` their payloads. The payloads are separate, because
+   * PostgreSQL cannot extract a field from a JSON object if it contains an escaped NUL.
    *
-   * In a transaction, a duplicate locks its twin, so that the twin cannot start before the commit. The lock of a plain
-   * duplicate is shared, and blocks no other `add`.
+   * In a transaction, a duplicate locks its twin, so that the twin cannot start before the commit. Unless the duplicate
+   * is a debounce, that lock is shared, and blocks no other `add`.
    */
   add(shape: AddShape): string {
     const { mayCollide, replacesCancelled, hasFingerprints, lockTimeoutMs, isIndexed, mayStall, checksIntake } = shape;
@@ -120,7 +131,7 @@ values ($1, $2, $3::int, $4::text::json, $5::text::json, octet_length($4::text),
     ${ifReplaced('due_at', twinDueAt)}, ${ifReplaced('state', twinState)}`
       : 'order by n on conflict (id) do nothing';
     const isNew = `(select 1 from ${job} where id = jobs.id) is null`;
-    // The count makes the deletion precede the first insertion.
+    // Counting `freed` makes the server delete the cancelled jobs before it inserts their replacements.
     const isWanted = replacesCancelled
       ? `(${isNew} or id in (select id from former)) and not ${IS_STOPPING} and (select count(*) from freed) >= 0`
       : isNew;
@@ -150,8 +161,8 @@ select ${mayCollide ? TWIN_IDS : 'null'} as twins,
   }
 
   /**
-   * Finds the ids that have another fingerprint. If a concurrent statement takes an id first, the insertion violates
-   * the primary key, and the next attempt finds that job.
+   * Defines the CTE `used`: the ids that are stored with a different fingerprint than the new job has. If a concurrent
+   * statement takes an id first, the insertion violates the primary key, and the retry finds that job.
    */
   #usedIds(): string {
     return `used as materialized (
@@ -164,8 +175,9 @@ select ${mayCollide ? TWIN_IDS : 'null'} as twins,
   /**
    * Deletes the cancelled jobs that are being replaced, unless one of them is still running.
    *
-   * Above `read committed`, the snapshot may show a job that has been cancelled since. Such a row has an `xmax`, and
-   * locking it fails with a serialization failure, so that the new job is not dropped as its duplicate.
+   * Above `read committed`, the snapshot may show a job as unfinished although it has been cancelled since. The new job
+   * would then be dropped as its duplicate. A changed row has an `xmax`, so `changed` locks those rows, which causes a
+   * serialization failure instead.
    */
   #freeIds(lockTimeoutMs: number | undefined, unlessUsed: string): string {
     const job = this.#tables.queueJob;
@@ -184,14 +196,18 @@ select ${mayCollide ? TWIN_IDS : 'null'} as twins,
   }
 
   /**
-   * A condition that is always true, and that bounds the wait for a lock if the statement is a transaction of its own.
+   * An always-true condition that sets `lock_timeout` as a side effect. It sets nothing if `ms` is undefined, which is
+   * the case in an application's transaction.
    */
   #lockTimeout(ms: number | undefined): string {
     if (ms === undefined || this.#tables.lockTimeout === NO_LOCK_TIMEOUT) return NO_LOCK_TIMEOUT;
     return `(select set_config('lock_timeout', '${ms}', true) <> '')`;
   }
 
-  /** `$2` has the dedupe key for each id. Fails if another session concurrently adds a job with one of them. */
+  /**
+   * Restores the dedupe keys of released jobs. `$2` has the key for each job id. The statement fails if another session
+   * concurrently adds a job with one of these keys.
+   */
   restoreDedupeKeys(lockTimeoutMs: number): string {
     const job = this.#tables.queueJob;
     return `update ${job} set dedupe_key = ${GIVEN} ->> id where id = any (array(
@@ -201,7 +217,10 @@ select ${mayCollide ? TWIN_IDS : 'null'} as twins,
   for update skip locked))`;
   }
 
-  /** Returns the {@link Floors}. It took `ms` to find them, and `batch_ms` to read the batches. */
+  /**
+   * The statement that finds the {@link Floors}. Its column `ms` is its own duration, and `batch_ms` is the time that
+   * it took to read the table of batches.
+   */
   probe(): string {
     const { queueJob: job, queueHint: hint } = this.#tables;
     const first = (from: string): string => `(select due_at from ${from} order by due_at limit 1)`;
@@ -222,8 +241,8 @@ select ${mayCollide ? TWIN_IDS : 'null'} as twins,
   }
 
   /**
-   * Skips locked rows, so that one handler's open transaction cannot block the renewal of the other jobs. The lock of a
-   * write to the output is no obstacle.
+   * The statement that renews claims. It skips locked rows, so that one handler's open transaction cannot block the
+   * renewal of the other jobs. The weaker lock that `appendOutput` takes does not make it skip a row.
    */
   extend(hasPins: boolean): string {
     const job = this.#tables.queueJob;
@@ -239,8 +258,8 @@ select to_json(array(select jsonb_object_keys(${GIVEN}) collate "C" except selec
   }
 
   /**
-   * `$2` to `$4` are the retention times. It does not wait for the disk: whatever a crash undoes is due again, and a
-   * claim that depends on it flushes it.
+   * The statement of `maintain`. `$2` to `$4` are `keepMs`, `keepDeadMs` and `keepIdsMs`. It commits without waiting
+   * for the disk. If a crash undoes its work, that work is due again. A claim that depends on it flushes both commits.
    */
   maintain({ keepMax, keepDeadMax, keepIdsMs }: QueueRetention, floors: Floors | undefined): string {
     const { queueJob: job, asyncCommit } = this.#tables;
@@ -277,8 +296,9 @@ select (select cardinality(outdated.ids) >= least(${MAINTAIN_MAX}, cardinality(a
   }
 
   /**
-   * The first of the `ids` of `source`, until they have too many records for one deletion. Only a queue with an index
-   * has lists. The last positions are an upper bound for the records.
+   * SQL for the leading part of the array `ids` in `source` that one statement may delete. It ends once the jobs' lists
+   * add up to `DELETED_ROWS_MAX` records, as estimated from their last positions. The lists are not read if no job of
+   * the queue has `terms`, because only those queues have lists.
    */
   #affordable(source: string): string {
     const { queueJob, queueList } = this.#tables;
@@ -292,10 +312,11 @@ select (select cardinality(outdated.ids) >= least(${MAINTAIN_MAX}, cardinality(a
   }
 
   /**
-   * Slots are assigned only by a statement that has the turn, so the count of used slots is never too low.
+   * The CTEs that assign free slots for the keys whose hints are due. They do so only if the statement advances the
+   * queue's epoch (see `turn`), so the count of used slots cannot miss a concurrent assignment.
    *
-   * If a job that is next in line is locked, its key gets another hint. In a backlog of hints, the most urgent ones are
-   * handled together with the oldest.
+   * If a job that is next in line is locked, its key gets a new hint. If more hints are due than one call can handle,
+   * it takes those with the highest priority as well as the oldest.
    */
   #assignSlots(floors: Floors | undefined): string {
     const { queueJob: job, queueHint: hint } = this.#tables;
@@ -339,7 +360,7 @@ select (select cardinality(outdated.ids) >= least(${MAINTAIN_MAX}, cardinality(a
     );
   }
 
-  /** `$3` has the result for each id. */
+  /** Cancels those of the jobs `$2` that have never been claimed. `$3` has the result to store for each id. */
   cancelUnclaimed(): string {
     return this.#counting(
       `update ${this.#tables.queueJob}
@@ -349,13 +370,13 @@ select (select cardinality(outdated.ids) >= least(${MAINTAIN_MAX}, cardinality(a
     );
   }
 
-  /** `$2` is a list of ids, or a limit. */
+  /** Redrives dead letters. `$2` lists their ids if `byId`, and is otherwise how many of the oldest to take. */
   redrive(byId: boolean, hasCondition: boolean): string {
     return this.#counting(`update ${this.#tables.queueJob}
   set ${REDRIVEN} where ${byId ? `${IDS} and state = 'dead'` : `id = any (${this.#oldest('dead')})`}${andMeets(hasCondition, 3)}`);
   }
 
-  /** `$3` has the `JobReopening` for each id. */
+  /** Makes the finished jobs `$2` wait again. `$3` has the `JobReopening` for each id. */
   reopen(hasCondition: boolean): string {
     const given = (field: string): string => `((select $3::text::jsonb) -> id ->> '${field}')`;
     return this.#counting(`update ${this.#tables.queueJob}
@@ -365,7 +386,10 @@ select (select cardinality(outdated.ids) >= least(${MAINTAIN_MAX}, cardinality(a
   where ${IDS} and state in ('completed', 'cancelled', 'dead') and data::text = ${given('before')}${andMeets(hasCondition, 4)}`);
   }
 
-  /** `$3` is the priority, and `$4` and `$5` are the delay and the earliest time. Null leaves a value unchanged. */
+  /**
+   * Changes waiting or delayed jobs. `$3` is the priority, `$4` the delay and `$5` the `runAtMs`. A null `$3` keeps the
+   * priority, and a null `$4` the due time.
+   */
   update(): string {
     const wanted = dueAt('$4', '$5');
     const ifPutOff = (value: string, ifDue: string, column: string): string =>
@@ -379,18 +403,23 @@ select (select cardinality(outdated.ids) >= least(${MAINTAIN_MAX}, cardinality(a
     );
   }
 
-  /** @param toLock Needed if a job may be in a batch. The update can then use the results of `lockedJobs`. */
+  /**
+   * Wraps an update of jobs in a statement that also inserts the hints for their keys, and returns their number.
+   *
+   * @param toLock A condition for the jobs to lock first. Pass it if they may be in a batch. `update` can then refer to
+   * the CTEs of `lockedJobs`.
+   */
   #counting(update: string, toLock?: string): string {
     return `with ${toLock === undefined ? '' : `${lockedJobs(this.#tables, toLock)},`} changed as (${update} ${CHANGED}), ${hintsFor(this.#tables, 'changed')} select count(*)::text as count from changed`;
   }
 
-  /** `$2` is a limit. */
+  /** Deletes the oldest jobs in a state, up to the limit `$2`. */
   purge(state: EndedJobState): string {
     const source = `(select ${this.#oldest(state)} as ids offset 0) oldest`;
     return this.#deleting(`id = any (${this.#affordable(source)}::text[])`);
   }
 
-  /** `$2` is a list of ids. */
+  /** Deletes those of the jobs `$2` that have finished or expired, or only those in `state`. */
   delete(state: FinishedJobState | undefined, hasCondition: boolean): string {
     return this.#deleting(
       `${IDS} and state ${state === undefined ? `< 'running'` : `= '${state}'`}${andMeets(hasCondition, 3)}`,

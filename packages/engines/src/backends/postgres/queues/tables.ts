@@ -7,7 +7,7 @@
  * - `waiting-key`: it has no slot of its key.
  * - `waiting-time`: it is delayed.
  *
- * Of an `expired` job, only the id is left. `named` says that a job may become one.
+ * Of an `expired` job, only the id and the fingerprint are left. Only a job with a chosen id (`named`) can expire.
  *
  * `due_at` is when a waiting job may run, when the claim of a running job expires, and when a finished job finished.
  */
@@ -23,28 +23,28 @@ export const SUSPECT_RANK = 2000;
 /** Orders the claimable jobs of one version. */
 export const URGENCY: string = `(case when crashes >= 2 then ${SUSPECT_RANK} else -priority end)`;
 
-/** Orders the jobs of one state, before `due_at` does. */
+/** Sorts claimable jobs by version and urgency, ahead of `due_at` in the main index. It is 0 in all other states. */
 export const RANK: string = `(case when state <> 'waiting' then 0 else version * ${VERSION_STEP} + ${URGENCY} end)`;
 
-/** Orders the jobs that wait for a key, before `seq` does. An ordered key ignores delays. */
+/** The first sort key of a key's line, ahead of `seq`. It is constant for an ordered key, which ignores delays. */
 export const TURN = `(case when key_slots > 1 then due_at else '-infinity' end)`;
 
-/** The unfinished jobs with a key for which this holds have one of its slots. */
+/** Whether a job with a key is unfinished and has one of the key's slots. */
 export const HAS_SLOT = `state in ('waiting', 'waiting-time', 'running')`;
 
-/** Also counts the dead letters that have kept their slot. */
+/** Like `HAS_SLOT`, but also true for a dead letter that has kept its slot. */
 export const USES_SLOT: string = `(${HAS_SLOT} or keeps_slot)`;
 
 /**
- * The queue's name, in a form that the main index cannot serve. The statistics of a queue are often out of date, and
- * the planner would otherwise scan a whole state to find one id or key.
+ * The queue's name, as an expression that the main index does not match. Lookups by id or key use it to avoid that
+ * index. The statistics are often out of date, and the planner would otherwise scan a whole state to find one job.
  */
 export const QUEUE_NAME = `(queue || '')`;
 
-/** The `JobPhase` of a job that has `terms`. `ending` is set if it was cancelled with a result. */
+/** The `JobPhase` of a job that has `terms`. The column `ending` is set if the job was cancelled with a result. */
 export const PHASE = `(case when state >= 'running' then 'open' when state = 'cancelled' then coalesce(ending, 'terminated') else state end)`;
 
-/** A record of the list `term`, in the order of its index. */
+/** The sort key of the index of search terms. A term is stored as a `record` of the list `term`. */
 export const TERM_KEY = '(record collate "C")';
 
 export const queueSchema = (tables: Tables): MigrationStep[] => [
@@ -111,8 +111,9 @@ export const queuePriorityIndex = (tables: Tables): MigrationStep =>
   );
 
 /**
- * Versions, expired jobs, dead letters that keep their slot, the counters of inboxes, the priorities of hints, and the
- * index of runs. The indexes `order` and `holder` replace those that version 4 of the schema used to create.
+ * Adds the columns and indexes for versions, expired jobs, dead letters that keep their slot, the counters of inboxes,
+ * the priorities of hints, and the index of runs. The indexes `order` and `holder` replace `state` and `slot`, which
+ * version 4 of the schema used to create.
  */
 export const queueVersionSchema = ({ queueJob, queueList, queueHint }: Tables): MigrationStep[] => [
   columns(
@@ -144,8 +145,8 @@ export const queueVersionSchema = ({ queueJob, queueList, queueHint }: Tables): 
 ];
 
 /**
- * Adds the index of dead letters by key. It also frees the keys that dead letters in an intake held in earlier
- * releases.
+ * Adds the index of dead letters by key. It also frees the slots held by dead letters in intake queues, which kept
+ * their slots in earlier releases.
  */
 export const queueDeadLetterSchema = ({ queueJob, queueHint }: Tables): MigrationStep[] => [
   index('quorate_queue_job_dead', queueJob, `(key, ${QUEUE_NAME}, seq) where state = 'dead' and key is not null`),

@@ -1,7 +1,7 @@
 /**
- * The stored form of a job: a tagged JSON array of its fields, with null for those that are not set. It is half the size
- * of an object, and every decoded job has the same shape, which keeps the model's transitions on V8's fast path.
- * A short payload takes the place of its `size`.
+ * The stored form of a job: a JSON array of its fields behind a format tag, with null for unset fields. An array is
+ * half the size of an object, and every decoded job has the same shape, which keeps the model's transitions on V8's
+ * fast path. A short payload is stored in place of the field `size`.
  *
  * Add new fields at the end. The compiler rejects `jobOf` until it has every field of the model.
  */

@@ -1,7 +1,9 @@
 /**
- * The jobs of one queue, for one call. A job's row id is the position at which it was added. Long payloads have a table
- * of their own, because SQLite rewrites a whole row when any column changes. A short one is in its job's record, which
- * saves a page in each commit that adds a job.
+ * The queue model's `JobTable` in SQLite. An instance serves one call on one queue. A job's row id is the position at
+ * which it was added.
+ *
+ * Long payloads have a table of their own, because SQLite rewrites a whole row when any column changes. A short payload
+ * is stored in its job's record, which saves a page in each commit that adds a job.
  */
 import { haveSameTerms, type Job, termKeys } from '../../queue-model/job.ts';
 import {
@@ -31,7 +33,7 @@ const LAST_POSITION = `select max(ifnull((select value from quorate_counter wher
   ifnull((select max(seq) from quorate_job), 0)) as last`;
 const UPDATE =
   'update quorate_job set stage = ?, turn = ?, dedupe = ?, record = ?, result = ifnull(?, result) where seq = ?';
-/** SQLite opens the index of every column that an update names. */
+/** A cheaper `UPDATE` for jobs without a key or dedupe key. SQLite opens the index of every column that is set. */
 const UPDATE_STAGE = 'update quorate_job set stage = ?, record = ?, result = ifnull(?, result) where seq = ?';
 const INSERT =
   'insert into quorate_job (stage, turn, dedupe, record, result, seq, queue, id) values (?, ?, ?, ?, ?, ?, ?, ?)';
@@ -39,7 +41,7 @@ const INSERT =
 const DELETE_DATA = 'delete from quorate_job_data where seq = ?';
 
 const TERMS = 'quorate_job_term where queue = ? and key >= ? and key < ?';
-/** Reads a counter that changes with each record of any output. Readers in other processes poll it. */
+/** Reads a counter that increases whenever any job appends to its output. Readers in other processes poll it. */
 export const OUTPUT_COUNT = "select value from quorate_counter where name = 'output'";
 const COUNT_OUTPUT =
   "insert into quorate_counter values ('output', 1) on conflict (name) do update set value = value + 1";
@@ -52,7 +54,7 @@ export class SqliteJobTable implements JobTable {
   /** The jobs that this call has read or written, as they are stored. */
   readonly #rows = new Map<string, JobRow>();
   #position: number | undefined;
-  /** Whether a stored position may be above every row id. */
+  /** Whether this call may have stored a position above every row id. `finish` must then save the position counter. */
   #needsCounter = false;
 
   constructor(sql: Sql, queue: string) {
@@ -74,7 +76,10 @@ export class SqliteJobTable implements JobTable {
     return this.#position;
   }
 
-  /** Stores the last position, which all queues share. Call it at the end. A plain `add` saves that page. */
+  /**
+   * Saves the position counter, which all queues share. Call it after the last change. A plain `add` skips this write,
+   * because its positions are row ids, which `nextPosition` also reads.
+   */
   finish(): void {
     if (this.#needsCounter && this.#position !== undefined)
       this.#sql.run("replace into quorate_counter values ('job', ?)", this.#position);

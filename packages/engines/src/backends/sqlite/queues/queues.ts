@@ -21,7 +21,7 @@ import type { Sql, SqliteDatabase } from '../driver/connection.ts';
 import type { Runner } from '../records.ts';
 import { OUTPUT_COUNT, SqliteJobTable } from './job-table.ts';
 
-/** Jumps from one name to the next in the index. */
+/** Lists the queue names. It skips through the index from one name to the next, instead of reading every job. */
 const NAMES = `with recursive names (queue) as (
     select min(queue) from quorate_job
     union all select (select min(queue) from quorate_job where queue > names.queue) from names where queue is not null
@@ -72,7 +72,10 @@ export class SqliteQueues extends ModelQueues<SqliteDatabase> {
     return access === 'read' ? this.#database.run(call) : this.#database.write(call);
   }
 
-  /** Like `maintain`, a claim starts as a read, so that an idle worker never takes the write lock. */
+  /**
+   * An exchange without settlements starts as a read, as `maintain` does, and takes the write lock only if it has
+   * something to change. So an idle worker never takes that lock.
+   */
   override exchange(
     queue: string,
     settlements: readonly QueueSettlement[],
@@ -101,7 +104,7 @@ export class SqliteQueues extends ModelQueues<SqliteDatabase> {
     return this.#database.run((sql) => sql.all<{ queue: string }>(NAMES).map(({ queue }) => queue));
   }
 
-  /** Also wakes the workers when the next delayed job is another one. */
+  /** Yields when a job is claimable, and also when the due time of the earliest delayed job changes. */
   override wakeups(queue: string, signal: AbortSignal): AsyncIterable<void> {
     const probe = (model: QueueModel): boolean | number =>
       hasClaimable(model) || (model.table.scan(inStage('delayed'), 1)[0]?.due ?? false);
