@@ -101,7 +101,10 @@ export function shardedQueue(shards: ShardSet): ShardedQueue {
   };
 }
 
-/** Maintains all shards. `keepMax` and `keepDeadMax` are divided in proportion to each shard's finished jobs. */
+/**
+ * Maintains all shards. `keepMax` is divided among them in proportion to their completed jobs, and `keepDeadMax` in
+ * proportion to their dead letters.
+ */
 async function maintain(shards: ShardSet, retention: QueueRetention): Promise<boolean> {
   const { queues } = shards.store;
   const { keepMax, keepDeadMax } = retention;

@@ -6,7 +6,7 @@
  * a hint for that key. The hint commits together with the change, so `maintain` misses no key, and adding a job locks
  * nothing.
  *
- * The statements that make and end claims are in `exchange.ts`.
+ * The statements that make and end claims are in `exchange.ts`. They can pass a used slot directly to an heir.
  */
 
 import type { EndedJobState, FinishedJobState, QueueRetention } from '../../../ports/queue-store.ts';

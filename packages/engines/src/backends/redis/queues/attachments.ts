@@ -1,6 +1,7 @@
 /**
- * Long payloads, results and records travel beside the JSON of a request or a reply. Inside it, both the client and the
- * server would escape and parse them, which takes several times longer than storing them.
+ * Attachments are long payloads, results and records that are sent as separate arguments or reply elements, beside the
+ * JSON of a request or a reply. Inside the JSON, both the client and the server would escape and parse them, which
+ * takes several times longer than storing them.
  */
 
 import { readFileSync } from 'node:fs';
@@ -9,7 +10,10 @@ import { luaOf } from '../script.ts';
 /** The shortest text that is attached. For a shorter one, an argument of its own costs more than it saves. */
 const ATTACHED_MIN_LENGTH = 512;
 
-/** Returns what the input has in place of a text. The script passes that to `textOf`. */
+/**
+ * Returns what to put into a script's input for a text: the text itself if it is short, or else the index of its
+ * attachment in `ARGV`. The script resolves both with `textOf`.
+ */
 export type Attach = (text: string) => string | number;
 
 /** Attaches texts by appending them to the arguments of a script. */

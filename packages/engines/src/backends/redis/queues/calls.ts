@@ -9,13 +9,13 @@ import { queueKeys } from './layout.ts';
 /** The input of a script, or a function that builds one with attachments. */
 export type Input = object | ((attach: Attach) => object);
 
-/** `queue` may be the name of a shard. */
+/** Runs a queue script and parses its reply. `queue` may be the name of a shard. */
 export type Call = <T>(script: Script, queue: string, input: Input) => Promise<T>;
 
 /** The channel of the wake-ups. */
 export const channelOf = (prefix: string): string => `{${prefix}}:queues`;
 
-/** A wake-up names the whole queue, also if it comes from a shard. */
+/** Returns the name of the queue that a shard belongs to, or else `queue` itself. Wake-ups always carry this name. */
 export const wholeName = (queue: string): string => shardNamed(queue)?.queue ?? queue;
 
 export function callOf(run: Run, prefix: string): Call {

@@ -1,4 +1,7 @@
-/** Sends `BLPOP` and a claim together, on a connection of the worker's own. Redis runs the claim when a job is added. */
+/**
+ * Waiting claims in Redis. The worker sends `BLPOP` and the claim script together, on a dedicated connection. Redis
+ * runs the script as soon as `BLPOP` returns, which is usually when a job is added.
+ */
 import { doubling } from '@quorate/env/async';
 import type { AwaitedClaim, ClaimWait, ClaimWaiter, WakeupListener } from '../../../ports/queue-claims.ts';
 import type { QueueClaimRequest, QueueExchange } from '../../../ports/queue-store.ts';
@@ -14,10 +17,12 @@ import { END_WAIT, tokenKeys } from './wake-tokens.ts';
 
 /** The server's clock is read again after this time, because the two clocks drift apart. */
 const CLOCK_READING_MS = 60_000;
-/** A proxy or an ACL may refuse every attempt. */
+/**
+ * The pause before the connection is opened again. It grows long, because a proxy or an ACL may refuse every attempt.
+ */
 const retryDelayMs = doubling(1000, 300_000);
 
-/** The response to a claim that has waited also has the server's time. */
+/** The response to a waiting claim. `now` is the server's time when it ran the claim. */
 export type TimedExchange = QueueExchange & { readonly now?: number | undefined };
 
 /** What it takes to open another connection. */
@@ -43,10 +48,15 @@ export class RedisClaimWaiter implements ClaimWaiter {
   #connection: OwnConnection | undefined;
   /** Set once the connection is open. */
   #call: Call | undefined;
-  /** The server's clock showed `serverMs` no earlier than `sentAt`. */
+  /**
+   * The latest reading of the server's clock: its time `serverMs`, and the local time `sentAt` of the request for it.
+   */
   #reading = { serverMs: 0, sentAt: 0 };
   #isWaiting = false;
-  /** Set until the announcement arrives that belongs to the latest wait. It can be later than the jobs. */
+  /**
+   * True until the pub/sub wake-up for the latest waiting claim arrives, which may be after the claim's jobs. That
+   * wake-up is not passed on to the worker.
+   */
   #expectsWakeup = false;
   #failures = 0;
   #retryAt = Number.NEGATIVE_INFINITY;
@@ -54,7 +64,7 @@ export class RedisClaimWaiter implements ClaimWaiter {
   constructor(options: RedisWaiterOptions) {
     this.#options = options;
     const { env, listener, wakeups } = options;
-    // Each announcement comes with a token, which wakes one of the waiting workers.
+    // Each wake-up comes with a token for `BLPOP` (see `wake-tokens.ts`), so a worker with a waiting claim ignores it.
     const onWakeup = (): void => {
       if (!this.#isWaiting && !this.#expectsWakeup) listener.onWakeup();
       this.#expectsWakeup = false;
@@ -113,7 +123,7 @@ export class RedisClaimWaiter implements ClaimWaiter {
     let hasBlocked = true;
     const send = (): ReturnType<typeof exchange> => {
       if (sentAt - this.#reading.sentAt > CLOCK_READING_MS) this.#readClock(connection).catch(() => {});
-      // If only this is refused, the claim has still run.
+      // If the server refuses `BLPOP`, it still runs the claim, so the claim's response must not be lost.
       const popped = connection.pop(keys, seconds).catch(() => {
         hasBlocked = false;
       });

@@ -55,7 +55,7 @@ export const storedOf = ({ now, found = [] }: Found): StoredQueueJob[] =>
     };
   });
 
-/** The fields that are stored below. */
+/** Makes the compiler report a new field of `NewQueueJob`, which `inputOfJob` must then handle. */
 type StoredJob = EveryField<
   NewQueueJob,
   | 'id'
@@ -95,14 +95,19 @@ export const inputOfJob = (job: StoredJob, attach: Attach): object => ({
   terms: termsText(job.terms),
 });
 
-/** Returns what `QueueStore.add` does for the reply of its script, or throws its refusal. */
+/**
+ * Converts the reply of the script `ADD` to the result of `QueueStore.add`. Throws if the script has refused the jobs.
+ */
 export function addedIn({ twins, used, isStopping }: AddReply, jobs: readonly NewQueueJob[]): AddedIds {
   if (isStopping) throw jobStopping();
   if (used !== undefined) throw new UsedIdsError(new Map(Object.entries(used)));
   return jobs.map(({ id }) => (twins?.[id] ?? id) || undefined);
 }
 
-/** Returns false if it would repeat the previous settlement, as most do in a batch. */
+/**
+ * Converts a settlement to its input for `EXCHANGE`. Returns false if it equals `previous` apart from the job's id, as
+ * most completions of one claim do. The script then reuses the previous input.
+ */
 export function inputOfSettlement(
   settlement: QueueSettlement,
   previous: QueueSettlement | undefined,

@@ -1,7 +1,7 @@
 /**
- * The names of the queues. In Redis Cluster they are on another node than the queues, so the list cannot be changed
- * atomically with them. A name is registered after its queue has been created, and removed only if it has not been
- * registered again since its queue was found missing.
+ * The directory is a hash that lists the names of all queues. In Redis Cluster it may be on another node than a queue,
+ * so the two cannot change atomically. A name is therefore registered after its queue has been created, with a random
+ * stamp. If the queue is later found missing, the name is removed only if its stamp is unchanged.
  */
 
 import { LruMap } from '@quorate/patterns/resilience';
@@ -11,7 +11,7 @@ import type { Run } from '../client.ts';
 import { scriptOf } from '../script.ts';
 import { queueKeys } from './layout.ts';
 
-/** A name is registered again at this interval, in case the process that created the queue has crashed in between. */
+/** A name is registered again at this interval, in case the process that created the queue crashed before doing so. */
 const REFRESH_MS = 60_000;
 const REMEMBERED_MAX = 1000;
 
@@ -24,9 +24,9 @@ const UNREGISTER = scriptOf(
 const SCAN = scriptOf(`return cjson.encode(redis.call('hscan', KEYS[1], ARGV[1], 'count', 100))`);
 const EXISTS = scriptOf(`return redis.call('exists', KEYS[1])`);
 
-/** Streams are listed in the same way. */
+/** Describes what a directory lists. The default is queues, and streams use this class too. */
 interface Listed {
-  /** The key of the list. */
+  /** The key of the directory's hash. */
   readonly key: string;
   /** Returns a key that exists for as long as the name is in use. */
   keyOf(name: string): string;
@@ -51,7 +51,10 @@ export class QueueDirectory {
     this.#key = key;
   }
 
-  /** Never rejects, because the caller's change has been made. The next call tries again. */
+  /**
+   * Lists a queue in the directory, unless it is not new and was registered recently. It never rejects, because the
+   * caller's change has already been made. After a failure, the next call tries again.
+   */
   register(queue: string, isNew: boolean): Promise<unknown> | undefined {
     const now = this.#env.clock.monotonic();
     if (!isNew && now - (this.#registeredAt.get(queue) ?? Number.NEGATIVE_INFINITY) < REFRESH_MS) return undefined;
@@ -63,7 +66,8 @@ export class QueueDirectory {
     const names = new Set<string>();
     const check = async (name: string, stamp: string): Promise<void> => {
       if (Number(await this.#run(EXISTS, [this.#keyOf(name)])) === 1) names.add(name);
-      // A user that may only read leaves the name to others.
+      // A failure is ignored, because the server may allow this client only to read. Another client will remove the
+      // name.
       else await this.#run(UNREGISTER, [this.#key], [name, stamp]).catch(() => {});
     };
     let cursor = '0';

@@ -12,7 +12,10 @@ import { tagOfShard } from './shard-tags.ts';
 
 /** The version of the format. It is stored in `meta`, and a script refuses a queue with a later one. */
 export const FORMAT = 3;
-/** The `format` in the `meta` of a queue with shards. That key also has their number, and is the queue's only one. */
+/**
+ * The `format` in the `meta` key of a queue with shards. That key also has the number of shards. All other data of the
+ * queue is in the shards' own keys.
+ */
 export const SHARDED_FORMAT = 1000;
 
 export const SEQ_DIGITS = 12;
@@ -23,7 +26,7 @@ export interface JobRecord {
   readonly ref: string;
   readonly stage: JobStage | 'versioned';
   readonly added: number;
-  /** When it may run, when its claim expires, or when it finished. */
+  /** When a waiting job may run, when a running job's claim expires, or when a finished job finished. */
   readonly due: number;
   /** The length of the payload in bytes. */
   readonly size: number;
@@ -34,7 +37,7 @@ export interface JobRecord {
   readonly limit?: number;
   /** Whether it is in the line of its key, or has a slot. */
   readonly turn?: 'line' | 'slot';
-  /** Set while `lines` lists it under its key. */
+  /** Set while the sorted set `lines` lists the job among the unfinished jobs of its key. */
   readonly listed?: true;
   readonly dedupe?: string;
   readonly attempt?: number;
@@ -52,14 +55,14 @@ export interface JobRecord {
   readonly version?: string;
   /** The job's member of the sorted set `offers`. */
   readonly offer?: string;
-  /** Set if its id was derived from a name. */
+  /** Set if the application chose the job's id. */
   readonly named?: true;
   readonly fingerprint?: string;
-  /** The number and the size of the signals in its inbox, and whether that refuses further ones. */
+  /** The number and total size of the signals in the inbox. `closed` is set if the inbox refuses further signals. */
   readonly signals?: number;
   readonly signalBytes?: number;
   readonly closed?: true;
-  /** The number of records that its output has had. */
+  /** The number of records ever appended to the job's output, including those that have been dropped. */
   readonly output?: number;
   /** For each list, the position of the first record that has not been dropped. */
   readonly journalFrom?: number;
@@ -73,25 +76,27 @@ export interface JobRecord {
 export const versionText = (version: number): string => version.toString(16).padStart(13, '0');
 
 /**
- * A shard divides its large hashes by two digits of the job's id, at this position from 0. In a generated id they follow
- * the time, so a batch needs few parts.
+ * A shard splits each of its large hashes into parts, selected by the two digits of the job's id at this offset. In a
+ * generated id, they are the last digits of the timestamp, so jobs that are added together share few parts.
  */
 export const PART_AT = 6;
 
 function keyStart(prefix: string, queue: string): string {
   const shard = shardNamed(queue);
-  // A brace in the name shortens the hash tag, but does so for all keys alike.
+  // A `}` in the queue's name shortens the hash tag. That is harmless, because all its keys still share one tag.
   if (shard === undefined) return `{${prefix}/queue/${queue}}:`;
   return `{${tagOfShard(prefix, shard)}}:${shard.queue}/${shard.index}:`;
 }
 
-/** `queue` may be the name of a shard. */
+/** Returns the name of one Redis key of a queue. `queue` may be the name of a shard. */
 export const queueKey = (prefix: string, queue: string, suffix: string): string => keyStart(prefix, queue) + suffix;
 
 /**
- * Returns the keys that a script declares. It derives all others from the second, which is their common start and never
- * exists. Because of that key, Redis Cluster refuses the script while the slot migrates, instead of running it on a part
- * of the queue. A third key marks a shard.
+ * Returns the `KEYS` of a queue script: `meta`, the common prefix of the queue's keys, and for a shard also `forwards`.
+ * The script derives all other keys from the prefix.
+ *
+ * No key is named like the prefix itself. Declaring a missing key makes Redis Cluster refuse the script while the hash
+ * slot migrates, instead of running it on a part of the queue.
  */
 export function queueKeys(prefix: string, queue: string): string[] {
   const start = keyStart(prefix, queue);

@@ -32,7 +32,7 @@ const LIBRARY = luaOf(
   readFileSync(new URL('./lua/library/transitions.lua', import.meta.url), 'utf8'),
 );
 
-/** For the scripts that take a `JobCondition`. */
+/** Lua that defines `meets`, for the scripts that take a `JobCondition`. */
 export const MEETS: string = readFileSync(new URL('./lua/library/condition.lua', import.meta.url), 'utf8');
 
 /** Builds a script that starts with the library. */

@@ -83,7 +83,7 @@ export class RedisQueues implements QueueStore {
   #subscription: ReleaseSubscription | undefined;
   /** The subscriptions to endings and outputs, by the suffix of their channel. */
   readonly #announcements = new Map<string, ReleaseSubscription>();
-  /** Without a subscriber, this wakes at least the workers of this coordinator. */
+  /** Wakes the workers of this coordinator if there is no pub/sub subscriber. */
   readonly #local = new Notifier();
 
   constructor(access: RedisAccess, run: Run, prefix: string, subscriber: RedisSubscriber | undefined) {
@@ -104,7 +104,9 @@ export class RedisQueues implements QueueStore {
     return this.#proof.holdsFor(this.#subscription);
   }
 
-  /** Returns the channel of the wake-ups if it has been silent for so long that it needs an echo. */
+  /**
+   * Returns the wake-up channel if it has been silent for so long that a test message must show that it still works.
+   */
   channelToProve(): string | undefined {
     const subscription = this.#subscription;
     return subscription?.isLive === true && this.#proof.silentMs(subscription) >= ECHO_MS ? this.#channel : undefined;
@@ -174,7 +176,7 @@ export class RedisQueues implements QueueStore {
         versions: claim.versions?.map(versionText),
       },
     }));
-    // A worker that claims nothing will not take the jobs that it has returned or unblocked, so others are woken.
+    // Without a claim, this worker will not take the jobs that it has released or unblocked, so others are woken.
     if (claim === undefined && settlements.length > 0) this.#local.notify(wholeName(queue));
     const jobs = claimedIn(reply.jobs ?? [], waits, claim?.keyQueue !== undefined);
     return { ...reply, jobs, rejected: reply.rejected ?? [], dueInMs: reply.dueInMs };

@@ -23,7 +23,7 @@ export interface AddReply {
 
 export const ADD: Script = queueScript(DELETION, readFileSync(new URL('./lua/add.lua', import.meta.url), 'utf8'));
 
-/** Lua can pass about 8,000 arguments, and a job takes two of each command. */
+/** The most jobs in one call of `ADD_PLAIN`. Lua can pass about 8,000 arguments, and each job adds two to a command. */
 export const PLAIN_JOBS_MAX = 1000;
 
 export const ADD_PLAIN: Script = scriptOf(
@@ -63,7 +63,10 @@ export const GET: Script = queueScript(
   readFileSync(new URL('./lua/reading/get.lua', import.meta.url), 'utf8'),
 );
 
-/** The bounds of `LIST`. They are text, because Lua would round a large number when it passes it on. */
+/**
+ * Converts a range of finish times to the score bounds of `LIST`. They are strings, because Lua would round a large
+ * number when it passes it to Redis.
+ */
 export const scoresOf = ({ sinceMs, untilMs }: FinishRange = {}): Record<'since' | 'before', string | undefined> => ({
   since: sinceMs?.toString(),
   before: untilMs?.toString(),

@@ -22,7 +22,10 @@ export function slotOfKey(key: string): number {
   return encoder.encode(tag ?? key).reduce(crc16, 0) % SLOTS;
 }
 
-/** The first slot depends on the queue's name, so that a slot does not collect the shards of many queues. */
+/**
+ * Returns the Redis Cluster hash slot of a shard. The first shard's slot depends on the queue's name, so that the
+ * shards of different queues do not all land in the same slots.
+ */
 export const slotOfShard = ({ queue, index, count }: Shard): number =>
   (hashKey(queue) + Math.floor((index * SLOTS) / count)) % SLOTS;
 

@@ -1,4 +1,4 @@
-/** What the layer of sharded queues needs from Redis. */
+/** Implements `ShardStore` for Redis. */
 import type { DueAnswer, DueQuery } from '../../../ports/due-work.ts';
 import type { FinishedJobState, FinishRange, NewQueueJob, QueueStore } from '../../../ports/queue-store.ts';
 import { EngineError, messageOf } from '../../../runtime/errors/engine-error.ts';

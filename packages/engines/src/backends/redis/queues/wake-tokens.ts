@@ -1,8 +1,9 @@
 /**
- * The lists on which waiting claims block. Each has at most one element, which makes Redis run one claim.
+ * Wake tokens. A waiting claim blocks with `BLPOP` on a few lists. Each list holds at most one element, the token, so
+ * Redis wakes only one claim.
  *
- * A script adds the element when the first job becomes claimable, and a claim that leaves no job deletes it. A claim
- * that has consumed it and leaves jobs adds it again, for the next worker. A lost element only delays jobs until a wait
+ * A script adds the token when the first job becomes claimable, and a claim that leaves no job deletes it. A claim that
+ * has consumed the token but leaves jobs adds it again, for the next worker. A lost token only delays jobs until a wait
  * times out.
  */
 
@@ -10,7 +11,10 @@ import { readFileSync } from 'node:fs';
 import { luaOf, type Script, scriptOf } from '../script.ts';
 import { queueKey, versionText } from './layout.ts';
 
-/** A token is needed only by a worker whose next wait is on its way. Old versions must not leave keys behind. */
+/**
+ * How long a token lives. It only has to last until a worker's next `BLPOP` arrives. The expiry keeps job versions that
+ * are no longer used from leaving keys behind.
+ */
 const TOKEN_MS = 10_000;
 
 export const WAKE_TOKENS: string = luaOf(
@@ -18,7 +22,7 @@ export const WAKE_TOKENS: string = luaOf(
   readFileSync(new URL('./lua/library/wake-tokens.lua', import.meta.url), 'utf8'),
 );
 
-/** Returns the lists for one claim. The last one is its own, for {@link END_WAIT}. */
+/** Returns the keys of the lists on which a claim blocks. The last is the claim's own, which {@link END_WAIT} uses. */
 export const tokenKeys = (prefix: string, queue: string, claimId: string, versions: readonly number[] = []): string[] =>
   ['', ...versions.map(versionText), claimId].map((suffix) => queueKey(prefix, queue, `wake:${suffix}`));
 

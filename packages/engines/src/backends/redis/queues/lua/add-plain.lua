@@ -1,6 +1,8 @@
--- add.lua for the commonest call: jobs without a key, a dedupe key, a delay or a priority, and only one for a shard.
--- Defining the library would take longer than its work. ARGV has the channel, the queue's name, and for each job its
--- id, its payload, and its options or an empty text. Returns 1 if the queue is new.
+-- A short path of add.lua, for plain jobs with the default priority. On a shard it takes only one job. It does without
+-- the full library, because defining those functions would take longer than adding the jobs.
+--
+-- ARGV has the wake-up channel, the queue's name, and for each job its id, its payload, and its options or an empty
+-- string. Returns 1 if the queue is new.
 --
 -- Needs meta.lua, announce.lua, wake-tokens.lua, encode-job.lua, and from TypeScript: PART_AT, SEQ_FORMAT.
 

@@ -1,6 +1,10 @@
--- Input: the jobs. Returns whether the queue is new, and by their id the twins of the duplicates, or false for a named
--- job that exists. Returns only `isStopping` if a job has to replace one that is still running, and only `used` if ids
--- have other fingerprints. A job with `isProbe` is treated only as a duplicate, and never stored.
+-- Adds jobs. Input: the jobs. A job with `isProbe` is handled if it is a duplicate, but is never stored.
+--
+-- Returns `isNew`, whether the queue is new, and `twins`. That maps the id of each duplicate to the id of the existing
+-- job, or to false if a named job already exists.
+--
+-- It stores nothing and returns `isStopping` if a job would replace a cancelled job that is still running. Likewise, it
+-- returns `used` if ids are in use with other fingerprints.
 --
 -- Needs the library, deletion.lua.
 
@@ -19,7 +23,8 @@ for i, new in ipairs(input) do
 end
 if next(used) then return cjson.encode({used = used}) end
 if cancelled[1] then
-  -- A full server must refuse this script, which it does only if the first write is not a deletion.
+  -- A server that is out of memory must refuse new jobs. It would accept a script whose first write is a deletion, so
+  -- this redundant write comes first.
   redis.call('hset', META, 'position', position)
   delete('cancelled', cancelled)
 end

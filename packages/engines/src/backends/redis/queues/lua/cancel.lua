@@ -1,5 +1,5 @@
--- Input: `ids`, optionally a `condition`, and either `isQueuedOnly` or a `result`, with which only jobs that were never
--- claimed are cancelled.
+-- Cancels jobs, and returns their number. Input: `ids`, and optionally a `condition`. With `isQueuedOnly`, running jobs
+-- are skipped. With a `result`, only jobs that were never claimed are cancelled, and they store that result.
 --
 -- Needs the library, condition.lua.
 

@@ -1,4 +1,5 @@
--- Input: `ids`, and optionally the only `state` to delete and a `condition`.
+-- Deletes finished or expired jobs, and returns their number. Input: `ids`, and optionally a `condition` and the only
+-- `state` to delete.
 --
 -- Needs the library, deletion.lua, condition.lua.
 

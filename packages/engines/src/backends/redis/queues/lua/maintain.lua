@@ -1,4 +1,5 @@
--- Input: the retention. Returns whether old jobs remain, and whether the queue exists.
+-- Ends expired claims, promotes delayed jobs and deletes old jobs. Input: a `QueueRetention`. Returns `hasMore`,
+-- whether old jobs remain, and `exists`, whether the queue still does.
 --
 -- Needs the library, deletion.lua, and from TypeScript: MAINTAIN_MAX.
 

@@ -1,4 +1,4 @@
--- Input: `state` and `limit`.
+-- Deletes the oldest jobs in a state, and returns their number. Input: `state` and `limit`.
 --
 -- Needs the library, deletion.lua.
 

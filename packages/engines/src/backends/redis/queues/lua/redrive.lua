@@ -1,4 +1,5 @@
--- Input: `ids` and optionally a `condition`, or a `limit`.
+-- Makes dead letters wait again, and returns their number. Input: either `ids` with an optional `condition`, or a
+-- `limit` for how many of the oldest to take.
 --
 -- Needs the library, condition.lua.
 

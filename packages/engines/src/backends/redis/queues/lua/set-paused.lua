@@ -1,4 +1,4 @@
--- Input: whether to pause.
+-- Pauses or resumes a queue. Input: `isPaused`.
 --
 -- Needs the library, deletion.lua.
 

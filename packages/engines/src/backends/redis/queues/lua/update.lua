@@ -1,4 +1,5 @@
--- Input: `ids`, and optionally a `priority` and when the jobs are `due`.
+-- Changes waiting or delayed jobs, and returns their number. Input: `ids`, and optionally a `priority` and a `due`
+-- time.
 --
 -- Needs the library.
 

@@ -1,4 +1,5 @@
--- KEYS: the own list of a claim. A full server accepts a script whose first write is a deletion.
+-- Ends a waiting claim early, by pushing a token to the claim's own list, which is KEYS[1]. It starts with `del`,
+-- because a server that is out of memory still accepts a script whose first write is a deletion.
 --
 -- Needs these from TypeScript: TOKEN_MS.
 

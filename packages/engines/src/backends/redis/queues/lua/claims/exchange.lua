@@ -1,7 +1,9 @@
--- Input: the `ids` of the settled jobs, their `settlements`, and optionally a `claim`. A settlement that is false
--- equals the one before it. Returns `rejected`, `dueInMs`, and `jobs` with three entries each: the id, the payload, and
--- the other fields, or false if those have their defaults. `waits` has the position in `jobs` and the `waitedMs` of
--- each job that has not waited as long as the one before it. `endings` is the text that announces the settlements.
+-- Ends claims and makes a new one. Input: the `ids` of the settled jobs, their `settlements`, and optionally a `claim`.
+-- A settlement that is false equals the one before it. `endings` is the text to publish if all settlements are applied.
+--
+-- Returns `rejected`, `dueInMs`, `jobs` and `waits`. `jobs` has three entries for each job: its id, its payload, and
+-- its other fields, or false if those have their defaults. `waits` has pairs of a position in `jobs` and a `waitedMs`,
+-- which applies to the jobs from that position up to the next pair's.
 --
 -- Needs the library, fence.lua, and from TypeScript: CLAIM_MAX_BYTES, ID_DIGITS, LAST_MAX_BYTES.
 
@@ -44,7 +46,7 @@ local function reclaim(claim)
     (isMarked or format == '2') and redis.call('hget', CLAIMS, claim.claimId .. '/ids') or '', {}, {}
   for at = 1, #text, ID_DIGITS do ids[#ids + 1] = sub(text, at, at + ID_DIGITS - 1) end
   for _, job in ipairs(load(ids)) do
-    -- A job that this claim has had twice is listed twice.
+    -- A job is listed twice if it was released and claimed again under this claim id. `changed` skips the second entry.
     if fence(job, claim) and not changed[job] then
       renew(job, claim.ttlMs)
       jobs[#jobs + 1] = job
@@ -54,7 +56,7 @@ local function reclaim(claim)
   return jobs
 end
 
--- A claim already has jobs if its request arrives after the repetition of that request.
+-- Adds jobs to the entry of their claim. That entry already has jobs if the original request arrives after its retry.
 local function recordClaim(claimId, ids)
   markFormat()
   local hadJobs = redis.call('hincrby', CLAIMS, claimId, #ids) > #ids
@@ -62,7 +64,7 @@ local function recordClaim(claimId, ids)
   redis.call('hset', CLAIMS, claimId .. '/ids', earlier .. table.concat(ids))
 end
 
--- Returns the first jobs of a stage, ready or suspect, that have no version or one of these.
+-- Returns the first jobs of `stage`, which is ready or suspect, that have either no version or one of `versions`.
 local function claimable(stage, versions, limit)
   local jobs = firstUpTo(stage, '+inf', limit)
   if not versions then return jobs end
@@ -106,7 +108,7 @@ local function claimNext(claim)
   if #found < limit and #jobs == #found and not FORWARDS then
     redis.call('del', tokenKey(''), unpack(map(claim.versions or {}, tokenKey)))
   elseif claim.hasWaited then
-    -- Its token may have stood for more jobs than it has taken.
+    -- This claim may have consumed the wake token, and may leave jobs behind. The flags make `commit` add a new token.
     hadNoneReady = true
     for _, version in ipairs(claim.versions or {}) do hadNoOffer['r' .. version] = true end
   end

@@ -1,4 +1,4 @@
--- Input: `claims` and `ttlMs`. Returns `lost` and `cancelled`.
+-- Renews claims. Input: `claims` and `ttlMs`. Returns the job ids `lost` and `cancelled`.
 --
 -- Needs the library, fence.lua.
 

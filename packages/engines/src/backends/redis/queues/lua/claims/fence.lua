@@ -1,6 +1,7 @@
 -- Needs the library.
 
--- Returns whether the job is running under this claim, and if so stores what the worker reports.
+-- Returns whether the job is running under this claim, and its lists match the claim's `follows`. If so, it also copies
+-- the reported progress and options to the job.
 local function fence(job, claim)
   if not job or job.stage ~= 'running' or job.claim ~= claim.claimId then return false end
   local follows = claim.follows

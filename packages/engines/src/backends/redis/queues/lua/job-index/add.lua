@@ -1,4 +1,5 @@
--- Input: for each job its `id`, its `terms` and `phase`, and whether it `isCancelled`.
+-- Adds existing jobs to the search index. Input: for each job its `id`, `terms` and `phase`, and whether it
+-- `isCancelled`.
 --
 -- Needs the library.
 

@@ -1,4 +1,4 @@
--- Input: a `KeyRange`.
+-- Counts the entries in a range of the search index. Input: a `KeyRange`.
 --
 -- Needs the library.
 

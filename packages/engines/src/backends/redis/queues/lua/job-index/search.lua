@@ -1,4 +1,4 @@
--- Input: a `KeyRange` and a `limit`. Returns the keys.
+-- Returns the entries in a range of the search index. Input: a `KeyRange` and a `limit`.
 --
 -- Needs the library.
 

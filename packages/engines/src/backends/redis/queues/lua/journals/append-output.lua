@@ -1,4 +1,4 @@
--- Input: the writes. Returns whether each was accepted.
+-- Appends records to the outputs of jobs. Input: a list of `OutputWrite`. Returns whether each was accepted.
 --
 -- Needs the library, input-jobs.lua, and from TypeScript: OUTPUTS.
 

@@ -1,4 +1,5 @@
--- Input: the writes. Returns the length of each inbox, or -1.
+-- Appends records to the journals of jobs. Input: a list of `JournalWrite`. Returns for each write the length of its
+-- job's inbox, or -1 if the write is refused.
 --
 -- Needs the library, input-jobs.lua.
 

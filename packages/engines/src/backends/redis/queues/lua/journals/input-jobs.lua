@@ -1,4 +1,4 @@
--- The job of each element of the input, or false.
+-- Defines `jobs`, which has the job for each element of the input, or false if that job does not exist.
 --
 -- Needs the library.
 

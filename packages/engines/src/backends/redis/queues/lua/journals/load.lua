@@ -1,4 +1,5 @@
--- Input: the reads. Returns pairs of the index of a read and a record. A pair without a record ends a full page.
+-- Reads one page of journal, inbox or output records. Input: a list of `JournalRead`. Returns pairs of a read's index
+-- and a record. If the page is full, its last pair has only the index of the unfinished read.
 --
 -- Needs the library, input-jobs.lua, and from TypeScript: PAGE_MAX_BYTES, PAGE_RECORDS_MAX.
 
@@ -12,7 +13,8 @@ for i, job in ipairs(jobs) do
       rows[#rows + 1] = {i - 1}
       return reply(rows)
     end
-    -- An entry of an unknown kind stops the run, which must not repeat steps that it has recorded.
+    -- If Redis has evicted the record, an entry of an unknown kind takes its place. That stops the workflow run, which
+    -- would otherwise repeat steps that it had recorded.
     local record = readField(LISTS, recordField(read.id, read.list, position)) or '[{"kind":"evicted by Redis"}]'
     rows[#rows + 1], size = {i - 1, attach(record)}, size + #record
   end

@@ -1,4 +1,5 @@
--- Input: the writes. Returns their results. A full server accepts them, because runs need them to finish.
+-- Posts messages to the inboxes of jobs. Input: a list of `InboxWrite`. Returns an `InboxResult` for each. It runs even
+-- if the server is out of memory, because workflow runs need their messages to finish.
 --
 -- Needs the library, input-jobs.lua, condition.lua.
 

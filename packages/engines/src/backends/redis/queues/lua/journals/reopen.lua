@@ -1,4 +1,4 @@
--- Input: a list of one reopening. Returns 1 if the job was changed.
+-- Makes a finished job wait again. Input: a list with one `JobReopening`. Returns 1 if the job was changed.
 --
 -- Needs the library, input-jobs.lua, condition.lua.
 

@@ -1,5 +1,6 @@
--- A cluster sends a published message to every node, so a shard first tries the channel that is named after its `meta`
--- key. If this user may not publish, or the server has no sharded pub/sub, the call fails harmlessly.
+-- Defines `announce`, which publishes the queue's name on a channel. Redis Cluster sends an ordinary message to every
+-- node. So a shard first tries sharded pub/sub, on the channel named after its `meta` key, and uses `publish` only if
+-- that reaches nobody. Errors are ignored, because the client may lack the permission, or the server that command.
 --
 -- Needs meta.lua.
 

@@ -8,10 +8,12 @@ local function deleteFields(hash, fields)
   for key, own in pairs(byKey(hash, fields)) do callInParts('hdel', key, own) end
 end
 
--- The lists of a shard are in other keys, but their jobs all have terms.
+-- Whether any job may have lists. A shard has no key LISTS, because it splits that hash into parts. TERMS covers that
+-- case, because all jobs with lists have terms.
 local function hasLists() return redis.call('exists', LISTS, TERMS) > 0 end
 
--- With keepsIds, a named job expires instead. The script must commit afterwards.
+-- Deletes jobs of a stage, and returns their number. With `keepsIds`, a job with a chosen id moves to `expired`
+-- instead. The script must call `commit` afterwards.
 local function delete(stage, refs, keepsIds)
   local ids, gone, records = map(refs, idOf), {}, {}
   callInParts('zrem', STAGE[stage], refs)
@@ -44,7 +46,7 @@ local function delete(stage, refs, keepsIds)
   return #ids
 end
 
--- The script stops deleting jobs once they have had this many records.
+-- How many more list records this call may delete. Once they are used up, it deletes no further job.
 local recordsLeft = DELETED_RECORDS_MAX
 
 local function withinBudget(refs)

@@ -5,8 +5,8 @@ local IN_HEADER = {
   stage = true, ref = true, claim = true, added = true, due = true, started = true,
   size = true, attempt = true, limit = true, turn = true, listed = true, key = true,
 }
--- The types of those fields, little-endian: `s` is a string that ends with a zero byte, `d` a double, `i4` an integer
--- and `B` a byte. The key follows its length. A field that is not set is empty or zero.
+-- The `struct` format of the header, little-endian: `s` is a zero-terminated string, `d` a double, `i4` an integer and
+-- `B` a byte. The final `i4c0` is the length of the job's key, followed by that key. Unset fields are empty or zero.
 local HEADER = '<sssdddi4i4i4sBi4c0'
 local pack = struct.pack
 

@@ -21,11 +21,13 @@ local IS_HASH = {
 
 -- Sorted sets that are searched by prefix.
 --
--- - `lines`: the jobs that may get a slot of their key, as `<length of key>:<key><ref><number of slots>`. It also
---   lists every unfinished job with a key, as `!<length of key>:<key><ref>`, and every such dead letter with `?`.
--- - `ranks`: those of unordered keys again, as `<length of key>:<key><rank of priority><ref>`. Earlier releases do not
---   maintain it, so a job may lack its member, and a member may outlive its job's place in the line.
--- - `offers`: the jobs of the stage `versioned`, as `<r or s for a suspect><version><rank of priority><position><ref>`.
+-- - `lines`: the jobs that wait for a slot of their key, as `<length of key>:<key><ref><number of slots>`. It also
+--   lists every unfinished job with a key, as `!<length of key>:<key><ref>`. Dead letters with a key have `?` in place
+--   of `!`.
+-- - `ranks`: the lines of unordered keys, sorted by priority, as `<length of key>:<key><rank of priority><ref>`.
+--   Earlier releases do not update it, so a job in line may be missing from it, and a member may be stale.
+-- - `offers`: the jobs of the stage `versioned`, as `<kind><version><rank of priority><position><ref>`. The kind is `s`
+--   for a suspect, and otherwise `r`.
 -- - `terms`: the index of the jobs that have terms, as `<term or #phase>/<time added><ref>`.
 local LINES, RANKS, OFFERS, TERMS = START .. 'lines', START .. 'ranks', START .. 'offers', START .. 'terms'
 
@@ -54,11 +56,11 @@ local STAGE = {
 -- - `forward-checks`: the same identities, scored by the time at which to check that their job still exists.
 local FORWARD_CHECKS = FORWARDS and START .. 'forward-checks'
 
--- Redis cannot move a key of more than 512 MB. So a shard divides each of these hashes into `<key>:<part>`, where the
--- part is two digits of the job's id.
+-- Redis Cluster cannot migrate a key of more than 512 MB. So a shard divides each of these hashes into keys named
+-- `<key>:<part>`, where the part is two digits of the job's id.
 local IS_DIVIDED = FORWARDS and {[JOBS] = true, [DATA] = true, [RESULTS] = true, [LISTS] = true} or {}
 
--- Deletes the hashes and the searched sets, and the keys in the arguments.
+-- Deletes the queue's hashes, its sorted sets other than the stages, and the keys that are passed as arguments.
 local function deleteKeys(...)
   redis.call('unlink', META, JOBS, DATA, RESULTS, DEDUPE, SLOTS, LISTS, CLAIMS, LINES, RANKS, OFFERS, TERMS, ...)
 end

@@ -14,7 +14,8 @@ end
 
 local isMarked = format == FORMAT
 
--- Call it before a job is written. In format 1, `claims` was a sorted set, which only a running worker needs.
+-- Stores the current format in `meta`. Call it before writing a job. It deletes the `claims` of format 1, which was a
+-- sorted set instead of a hash, and which only a running worker needs.
 local function markFormat()
   if isMarked then return end
   isMarked = true

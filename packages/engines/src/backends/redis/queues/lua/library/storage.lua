@@ -5,7 +5,7 @@
 --
 -- Needs meta.lua, keys.lua, encode-job.lua, decode-job.lua, and from TypeScript: IS_ENDED, PART_AT, SEQ_DIGITS.
 
--- Lua can pass about 8,000 arguments. This is even, so that no pair is split.
+-- The most arguments in one command. Lua can pass about 8,000. The number is even, so that no pair is split.
 local ARGUMENTS_MAX = 4000
 
 local input = cjson.decode(ARGV[3])
@@ -13,9 +13,10 @@ local time = redis.call('time')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 position = tonumber(position) or 0
 
--- The jobs that were read, by id. Then the changed jobs, and the other buffered writes by Redis key.
+-- `loaded` caches jobs by id. `changed` is the set of jobs to write. `writes` buffers other writes by Redis key.
 local loaded, changed, writes = {}, {}, {}
--- By stage, the arguments of its next command. By claim id, the number of jobs that have stopped running.
+-- `stageCommands` buffers one `zadd` or `zrem` for each stage. `leftClaims` counts, by claim id, the jobs that have
+-- stopped running.
 local stageCommands, leftClaims = {}, {}
 
 local sub = string.sub
@@ -25,7 +26,8 @@ local function seqOf(job) return tonumber(string.sub(job.ref, 1, SEQ_DIGITS), 16
 
 local function hasEnded(job) return IS_ENDED[job.stage] end
 
--- Returns the key that has a field of a hash. The fields of a divided hash start with a job's id.
+-- Returns the Redis key that holds `field` of a hash. For a divided hash, that depends on the job id at the field's
+-- start.
 local function keyOf(hash, field)
   if not IS_DIVIDED[hash] then return hash end
   local key = hash .. ':' .. string.sub(field, PART_AT + 1, PART_AT + 2)
@@ -35,7 +37,7 @@ end
 
 local function readField(hash, field) return redis.call('hget', keyOf(hash, field), field) end
 
--- Returns the fields of a hash, by their keys.
+-- Groups fields of a hash by the Redis key that holds them.
 local function byKey(hash, fields)
   if not IS_DIVIDED[hash] then return {[hash] = fields} end
   local groups = {}
@@ -47,7 +49,7 @@ local function byKey(hash, fields)
   return groups
 end
 
--- Sets a field of a hash or the score of a member. False removes it.
+-- Buffers a write that sets a field of a hash, or the score of a member of a sorted set. The value false removes it.
 local function write(key, field, value)
   if IS_DIVIDED[key] then key = keyOf(key, field) end
   local fields = writes[key]
@@ -60,7 +62,8 @@ local function callInParts(command, key, list)
   end
 end
 
--- Redis would format each number as a float, which takes longer than storing it. Most scores of a call are equal.
+-- Formats a score as text. Redis would format it as a float, which takes longer than storing it. The last result is
+-- cached, because most scores of a call are equal.
 local lastScore, lastText
 local function scoreText(score)
   if score ~= lastScore then
@@ -69,7 +72,8 @@ local function scoreText(score)
   return lastText
 end
 
--- Returns the arguments to append to. The jobs of a call nearly all move the same way, so a stage needs one command.
+-- Returns the buffered command `name` for a stage, to which the caller appends arguments. If another command is
+-- buffered, it is sent first. That is rare, because the jobs of one call nearly all move the same way.
 local function stageCommand(stage, name)
   local command = stageCommands[stage]
   if command and command.name == name then return command end
@@ -108,7 +112,7 @@ local function flushJobs()
   changed = {}
 end
 
--- The changed jobs need not be written yet, because a script reads each job only once.
+-- Sends all buffered writes except the jobs' records. Those can wait, because `load` returns a cached job.
 local function flushWrites()
   for key, fields in pairs(writes) do
     local isHash, puts, removals, p, r = IS_HASH[key], {}, {}, 0, 0
@@ -170,7 +174,8 @@ local function load(ids)
   return jobs
 end
 
--- Returns the jobs for members of a stage. It drops members whose record the server has evicted.
+-- Returns the jobs for `refs` from a stage. If the server has evicted a job's record, it removes that ref from the
+-- stage.
 local function loadMembers(stage, refs)
   local jobs = load(map(refs, idOf))
   for i = #refs, 1, -1 do
@@ -190,5 +195,6 @@ local function firstScore(stage)
   return tonumber(redis.call('zrange', STAGE[stage], 0, 0, 'withscores')[2])
 end
 
--- A full server refuses a script only until its first write, and never refuses a deletion. Workers must go on.
+-- Lets the script run although the server is out of memory, so that workers can drain the queue. Redis checks its
+-- memory only at a script's first write, and always accepts a deletion. So this deletes a field that does not exist.
 local function allowWhenFull() redis.call('hdel', META, '') end

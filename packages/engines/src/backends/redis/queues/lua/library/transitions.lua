@@ -5,15 +5,17 @@
 -- Needs storage.lua, announce.lua, wake-tokens.lua, and from TypeScript: ENDINGS, PRIORITY_MAX, SEQ_DIGITS, SEQ_FORMAT,
 -- SUSPECT_CRASHES.
 
--- A priority outweighs any difference of positions.
+-- A claimable job's score is `position - priority * PRIORITY_WEIGHT`, so a priority outweighs any difference of
+-- positions.
 local PRIORITY_WEIGHT = 2 ^ 40
 
--- The keys whose slots must be reassigned, in order, and by how much the use of their slots has changed.
+-- `touched` lists the job keys whose slots must be reassigned. `slotChanges` has, by key, the change of its used slots.
 local touched, slotChanges = {}, {}
--- Whether to wake idle workers, whether they may have been idle, and the earliest time that was scheduled.
+-- `commit` decides from these whether to wake idle workers. `wakes` forces a wake-up. `hadNoneReady` is true if `ready`
+-- was empty before this script added to it. `earliest` is the earliest due time of the jobs that it has delayed.
 local wakes, hadNoneReady, earliest = false, nil, nil
 local hasFinished = false
--- By the prefix of a version in OFFERS, whether it had no job.
+-- Like `hadNoneReady`, for each version. The table's keys are the versions' prefixes in OFFERS.
 local hadNoOffer = {}
 
 local function nextPosition()
@@ -24,7 +26,7 @@ end
 
 local function termKey(job, term) return string.format('%s/%014x%s', term, job.added, job.ref) end
 
--- With nil, these two take a job out of the index.
+-- `setTerms` and `setPhase` update a job's entries in the search index. Passing nil removes them.
 local function setTerms(job, terms)
   for term in string.gmatch(terms or job.terms, '%S+') do write(TERMS, termKey(job, term), terms and '0' or false) end
   job.terms = terms
@@ -42,7 +44,7 @@ local function dropRecords(job, list, before)
   if before > first then job[list .. 'From'] = before end
 end
 
--- Converting the length to text takes longer than looking it up.
+-- `lineOf` returns the prefix of a key's members in LINES. It is cached, because converting a number to text is slow.
 local lines = {}
 local function lineOf(key)
   lines[key] = lines[key] or #key .. ':' .. key
@@ -101,7 +103,7 @@ local function offer(job, place)
   elseif hadNoneReady == nil then hadNoneReady = redis.call('exists', STAGE.ready) == 0 end
 end
 
--- Puts an unfinished job where it has to wait next. Without a place, a job that is ready goes last.
+-- Moves an unfinished job to the stage in which it waits. A claimable job gets the position `place`, or else goes last.
 local function schedule(job, due, place)
   job.due = due
   if job.terms and job.phase ~= 'open' then setPhase(job, 'open') end
@@ -134,7 +136,8 @@ end
 
 local function idInLine(line, member) return string.sub(member, #line + SEQ_DIGITS + 1, #line + SEQ_DIGITS + 24) end
 
--- Returns the first jobs in the line of an unordered key, by priority. It drops the members that are out of date.
+-- Returns the first jobs in the line of an unordered key, by priority. It also reads LINES, because RANKS may be
+-- incomplete. It removes stale members from both.
 local function mostUrgent(line, count)
   local jobs, isListed, isStale = {}, {}, false
   local function consider(index, members, ids)
@@ -185,7 +188,8 @@ local function assignSlots()
   flushWrites()
 end
 
--- Ends a script that changes jobs. Workers that are busy come back by themselves, so most changes publish nothing.
+-- Call it at the end of a script that changes jobs. It assigns slots, sends the buffered writes, and wakes workers that
+-- may be idle. Most changes wake nobody, because busy workers claim again by themselves.
 local function commit(endings)
   assignSlots()
   flush()

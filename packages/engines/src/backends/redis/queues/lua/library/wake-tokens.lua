@@ -1,5 +1,5 @@
--- The tokens that wake waiting claims: see `wake-tokens.ts`. The key of a version's token has the version as its
--- suffix, and the key for other jobs has none. No claim waits on a shard.
+-- The tokens that wake waiting claims: see `wake-tokens.ts`. Jobs with a version use the list `wake:<version>`, and
+-- other jobs the list `wake:`. A shard gets no tokens, because claims never wait on one.
 --
 -- Needs meta.lua, and from TypeScript: TOKEN_MS.
 

@@ -1,6 +1,6 @@
 -- Needs the library.
 
--- Also returns the size of the values.
+-- Returns a job's entry for a reply, and the size of the payload and result that the entry includes.
 local function describe(job)
   local id = idOf(job.ref)
   if input.valueMaxBytes

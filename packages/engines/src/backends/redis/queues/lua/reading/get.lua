@@ -1,4 +1,4 @@
--- Input: `ids` and `valueMaxBytes`. Returns `now` and `found`.
+-- Reads jobs. Input: `ids` and `valueMaxBytes`. Returns the server's time as `now`, and the jobs as `found`.
 --
 -- Needs the library, describe.lua.
 

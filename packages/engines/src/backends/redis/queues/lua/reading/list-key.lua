@@ -1,5 +1,8 @@
--- Input: `key`, `isDead`, `limit` and the ref `after` which to start. Returns the refs. In a queue from an earlier
--- release, it instead lists some more jobs under their keys and returns null, until it has seen them all.
+-- Lists the unfinished jobs or the dead letters of a key. Input: `key`, `isDead`, `limit`, and the ref `after` which to
+-- start. Returns their refs.
+--
+-- A queue from an earlier release lacks these entries in `lines`. Each call then adds them for one page of jobs and
+-- returns null, and the caller repeats it until it gets a list.
 --
 -- Needs the library.
 

@@ -1,10 +1,17 @@
--- Input: the `stages` to read in turn, `isDue` to select a part of `delayed`, the scores `since` and `before`,
--- `isLatestFirst`, `limit`, `valueMaxBytes`, and the position `after` which to start. Returns `now`, `found` and the
--- position `next`.
+-- Lists one page of jobs. Input:
+--
+-- - `stages`: the stages to read, in order.
+-- - `isDue`: whether to take the jobs of `delayed` that are due, or those that are not.
+-- - `since`, `before`: optional bounds of the score.
+-- - `after`: the score and ref after which to start.
+-- - `isLatestFirst`, `limit` and `valueMaxBytes`.
+--
+-- Returns the server's time as `now`, the jobs as `found`, and the cursor `next`.
 --
 -- Needs the library, describe.lua, and from TypeScript: CLAIM_MAX_BYTES.
 
--- The number of members up to a position, which need not exist any more.
+-- Counts the members of `key` before the position `after`, and with `includes` also the member at it. It uses a binary
+-- search instead of `zrank`, because that member may have been removed.
 local function rankOf(key, after, includes)
   local low, high =
     redis.call('zcount', key, '-inf', '(' .. after.score), redis.call('zcount', key, '-inf', after.score)

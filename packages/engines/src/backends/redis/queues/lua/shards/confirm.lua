@@ -1,4 +1,5 @@
--- Input: the writes. Another sender's reservation of the same shard stays pending.
+-- Implements `ShardStore.confirm`. Input: a list of `ForwardWrite`. If another sender has reserved the identity for the
+-- same shard, the write succeeds, but that sender's record stays pending.
 --
 -- Needs the library, forwards.lua.
 

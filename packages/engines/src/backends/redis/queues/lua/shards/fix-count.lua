@@ -1,4 +1,4 @@
--- KEYS: the `meta` of the whole queue. ARGV: the number of shards.
+-- Implements `ShardStore.fixCount`. KEYS: the `meta` of the whole queue. ARGV: the number of shards.
 --
 -- Needs these from TypeScript: SHARDED_FORMAT.
 

@@ -1,4 +1,5 @@
--- Input: `isAll`, to take records that are not due yet.
+-- Implements `ShardStore.forwardsToCheck`, and schedules the next check of each record that it returns. Input: `isAll`,
+-- to include records whose check is not due yet.
 --
 -- Needs the library, forwards.lua, and from TypeScript: MAINTAIN_MAX.
 

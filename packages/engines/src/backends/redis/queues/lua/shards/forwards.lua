@@ -5,7 +5,7 @@
 
 -- How long a sender may take to store the job whose identity it has reserved.
 local PENDING_MS = 10000
--- A record is checked again after as long as it has existed, within these limits.
+-- The time until a record's next check equals its age, within these limits.
 local CHECK_MIN_MS, CHECK_MAX_MS = 60000, 86400000
 
 IS_HASH[FORWARDS] = true

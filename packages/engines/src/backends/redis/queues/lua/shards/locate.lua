@@ -1,4 +1,4 @@
--- Input: the index of this `home`, and the `ids`.
+-- Implements `ShardStore.locate`. Input: `home`, the index of this shard, and the `ids` of the jobs.
 --
 -- Needs the library, forwards.lua.
 

@@ -1,4 +1,5 @@
--- Input: the index of this `home`, and the `writes`. Returns false for each write that is accepted.
+-- Implements `ShardStore.reserve`. Input: `home`, the index of this shard, and the `writes`. Returns for each write
+-- false if it is accepted, or else where the identity's job is.
 --
 -- Needs the library, forwards.lua.
 
@@ -17,6 +18,6 @@ for i, new in ipairs(input.writes) do
     writeForward(new, true)
   end
 end
--- Repeating the addition of a job that exists is not new work.
+-- A server that is out of memory should refuse only new jobs. Without a new record, this is a repeat or a deletion.
 if not addsRecord then allowWhenFull() end
 return flushAndReply()
