@@ -7,10 +7,10 @@ import { join } from 'node:path';
 import { createConnection } from 'mysql2/promise';
 import { expect, onTestFinished, vi } from 'vitest';
 import { ProcessCluster } from '../chaos/process-cluster.ts';
-import { mysqlOrSkipped } from '../peers/engines/installed.fixture.ts';
-import { MysqlServer } from '../peers/engines/mysql-server.fixture.ts';
-import { PostgresServer, postgresPrograms } from '../peers/engines/postgres-server.fixture.ts';
-import { RedisServer, redisPrograms } from '../peers/engines/redis-server.fixture.ts';
+import { mysqlOrSkipped } from '../peers/engines/servers/installed.fixture.ts';
+import { MysqlServer } from '../peers/engines/servers/mysql-server.fixture.ts';
+import { PostgresServer, postgresPrograms } from '../peers/engines/servers/postgres-server.fixture.ts';
+import { RedisServer, redisPrograms } from '../peers/engines/servers/redis-server.fixture.ts';
 
 export const CHECKOUT: string = join(import.meta.dirname, '../..');
 export const KINDS = ['job', 'event', 'run', 'signal'] as const;

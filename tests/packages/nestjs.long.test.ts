@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../free-ports.ts';
-import { PostgresServer, postgresPrograms } from '../peers/engines/postgres-server.fixture.ts';
+import { PostgresServer, postgresPrograms } from '../peers/engines/servers/postgres-server.fixture.ts';
 import { REPOSITORY, tarball, temporaryProjects } from './project.fixture.ts';
 
 const projects = temporaryProjects();

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { cpSync } from 'node:fs';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { freePorts } from '../free-ports.ts';
-import { PostgresServer, postgresPrograms } from '../peers/engines/postgres-server.fixture.ts';
+import { PostgresServer, postgresPrograms } from '../peers/engines/servers/postgres-server.fixture.ts';
 import { tarball, temporaryProjects } from './project.fixture.ts';
 
 const projects = temporaryProjects();

@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createConnection } from 'mysql2/promise';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { mysqlOrSkipped } from '../peers/engines/installed.fixture.ts';
-import { MysqlServer } from '../peers/engines/mysql-server.fixture.ts';
-import { PostgresServer, postgresPrograms } from '../peers/engines/postgres-server.fixture.ts';
+import { mysqlOrSkipped } from '../peers/engines/servers/installed.fixture.ts';
+import { MysqlServer } from '../peers/engines/servers/mysql-server.fixture.ts';
+import { PostgresServer, postgresPrograms } from '../peers/engines/servers/postgres-server.fixture.ts';
 import { REPOSITORY, tarball, temporaryProjects } from './project.fixture.ts';
 
 const app = temporaryProjects()('orms');

@@ -13,7 +13,7 @@ import { connect, type RunningNode, type StartNodeSettings, startNode } from 'qu
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { quorate } from '../chaos/quorate-command.ts';
 import { freePorts } from '../free-ports.ts';
-import { Authority, type Certificate } from './engines/certificates.fixture.ts';
+import { Authority, type Certificate } from './engines/servers/certificates.fixture.ts';
 import { program } from './own-server.fixture.ts';
 
 const etcdctl = program('etcdctl');

@@ -5,7 +5,7 @@ import { SqliteBackend, type SqliteDatabase, sqlite } from '@quorate/engines/sql
 import { createNodeEnv } from '@quorate/env/node';
 import { WallTime } from '@quorate/patterns/base';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { testCases } from '../peers/engines/cases.fixture.ts';
+import { testCases } from '../peers/engines/suites/cases.fixture.ts';
 import { connect, newPath } from './database.fixture.ts';
 import { RemoteProcess } from './remote-backend.fixture.ts';
 

@@ -8,7 +8,7 @@ import {
   expectSampleRuns,
   expectWakeUps,
   testQueueStore,
-} from '../peers/engines/queue-store.fixture.ts';
+} from '../peers/engines/suites/queue-store.fixture.ts';
 import { column, connect, newPath, openApplication } from './database.fixture.ts';
 
 describe('the SQLite queue store', () => {

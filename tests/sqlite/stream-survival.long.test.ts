@@ -1,5 +1,5 @@
 import { describe, test } from 'vitest';
-import { surviveFaults, TOTALS } from '../peers/engines/stream-survival.fixture.ts';
+import { surviveFaults, TOTALS } from '../peers/engines/crashes/stream-survival.fixture.ts';
 import { openApplication } from './database.fixture.ts';
 
 describe('a stream on SQLite', () => {

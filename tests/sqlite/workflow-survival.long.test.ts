@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { RUNS, runWithFaults } from '../peers/engines/workflow-survival.fixture.ts';
+import { RUNS, runWithFaults } from '../peers/engines/crashes/workflow-survival.fixture.ts';
 import { column, openApplication, startProcess } from './database.fixture.ts';
 
 describe('workflows on SQLite', () => {

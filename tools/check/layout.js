@@ -214,12 +214,12 @@ export const NAMED_EXCEPTIONS = [
     reason: 'restores a stored date, and never reads the clock',
   },
   {
-    path: 'packages/patterns/src/resilience/http-failure.ts',
+    path: 'packages/patterns/src/resilience/retries/http-failure.ts',
     names: ['Date'],
     reason: 'parses the date in a header; the current time is passed in',
   },
   {
-    path: 'packages/patterns/src/resilience/process-memory.ts',
+    path: 'packages/patterns/src/resilience/memory/process-memory.ts',
     names: ['process', 'WeakRef'],
     reason: 'reads the limit of the real heap, which all packages share; a simulation has budgets of its own',
   },

@@ -12,7 +12,7 @@ import { parseArgs } from 'node:util';
  */
 const MAY_BE_SKIPPED =
   /^(?:the histories with known verdicts|network namespaces:|the tests of the npm package etcd3|Consul|Deno|Traefik|Prometheus|MySQL|Kubernetes’ API server|Docker Compose|Kafka with @platformatic\/kafka:|the manual with PostgreSQL and Kafka) /;
-/** The name that `tests/peers/engines/installed.fixture.ts` gives a test, in any suite, if Debian lacks its server. */
+/** The name that `installed.fixture.ts` gives a test, in any suite, if Debian lacks its server. */
 const NOT_IN_DEBIAN = / is not installed \(conda-forge: [\w-]+\)$/;
 
 const { values, positionals } = parseArgs({ allowPositionals: true, options: { none: { type: 'boolean' } } });

@@ -7,11 +7,11 @@ test.each([
   ['tests/smoke/readme.test.ts', ['unit']],
   ['tests/system/core.sim.test.ts', ['unit', 'long']],
   ['packages/quorate/src/main.integration.test.ts', ['integration']],
-  ['tests/peers/engines/postgres.test.ts', ['integration', 'long']],
+  ['tests/peers/engines/postgres/postgres.test.ts', ['integration', 'long']],
   ['tests/peers/engines/etcd.test.ts', ['integration']],
   ['tests/chaos/lock-cycles.soak.test.ts', ['long']],
   ['packages/cluster/src/leaderless/disk/shares.test.ts', ['integration']],
-  ['packages/patterns/src/consensus/paxos/caspaxos/model.test.ts', ['long']],
+  ['packages/patterns/src/consensus/paxos/caspaxos/simulation/model.test.ts', ['long']],
   ['tests/docs/site.long.test.ts', ['long']],
 ])('%s runs in %j', (path, tiers) => {
   expect(TIERS.filter((tier) => runsIn(tier, path))).toEqual(tiers);

@@ -9,8 +9,8 @@ const INTEGRATION_FOLDERS = /^tests\/(adapters|chaos|compatibility|examples|lab|
 /** Simulated clusters and exhaustive checks of production code. They need no server, but each takes seconds. */
 const LARGER_SIMULATIONS = [
   /^packages\/cluster\/src\/leaderless\/(disk|expiry|inspection|partitions|recovery)\//,
-  /^packages\/cluster\/src\/raft\/(many-groups|snapshots)\.test/,
-  /^packages\/patterns\/src\/(consensus\/raft\/cluster\.prop|crdt\/laws|quorum\/quorum\.prop)\.test/,
+  /^packages\/cluster\/src\/raft\/(many-groups|snapshots\/snapshots)\.test/,
+  /^packages\/patterns\/src\/(consensus\/raft\/simulation\/cluster\.prop|crdt\/laws|quorum\/quorum\.prop)\.test/,
   /^packages\/patterns\/src\/detection\/\w+-time\.test/,
 ];
 
@@ -20,7 +20,7 @@ const LARGER_SIMULATIONS = [
  */
 const CATALOGUE_SIMULATIONS = [
   /^packages\/patterns\/src\/consensus\/paxos\/.*\/(model|simulation\.prop)\.test/,
-  /^packages\/patterns\/src\/(election\/converge|replication\/log-cluster|transactions\/commit-explore)\.test/,
+  /^packages\/patterns\/src\/(election\/converge|replication\/log\/log-cluster|transactions\/commit-explore)\.test/,
 ];
 
 /** Returns the tier of a test file, given its path from the repository root. */
@@ -32,7 +32,7 @@ export function tierOf(path: string): Tier {
 }
 
 /** Files that run again in the long tier, with more seeds or with every server and driver. */
-const SCALED = [/\.sim\.test\.ts$/, /^tests\/peers\/engines\/(mysql|postgres|redis)\.test\.ts$/];
+const SCALED = [/\.sim\.test\.ts$/, /^tests\/peers\/engines\/(mysql|postgres|redis)\/\1\.test\.ts$/];
 
 /** Whether a run of `tier` includes the file. */
 export function runsIn(tier: Tier, path: string): boolean {

@@ -43,7 +43,6 @@ export type {
   QueueJobInfo,
   QueueLogLine,
 } from './features/queue/job.ts';
-export type { QueueTriggerAction } from './features/queue/job-trigger.ts';
 export type {
   QueueAddManyOptions,
   QueueAddOptions,
@@ -63,10 +62,11 @@ export type {
   QueueResultOptions,
   QueueWorkOptions,
 } from './features/queue/options.ts';
+export type { QueueTriggerAction } from './features/queue/producer/job-trigger.ts';
+export type { StreamReference, TriggerFunction, TriggerOptions } from './features/queue/producer/triggers.ts';
 export type { Queue } from './features/queue/queue.ts';
-export type { StreamReference, TriggerFunction, TriggerOptions } from './features/queue/triggers.ts';
-export type { QueueWorker } from './features/queue/worker.ts';
-export type { QueueWorkerInfo } from './features/queue/worker-directory.ts';
+export type { QueueWorker } from './features/queue/worker/worker.ts';
+export type { QueueWorkerInfo } from './features/queue/worker/worker-directory.ts';
 export type { QueueDelay, QueueJobOptions } from './features/queue-jobs/job-options.ts';
 export type { QueueSchema, QueueSchemaIssue, QueueSchemaResult } from './features/queue-jobs/schema.ts';
 export { limitDispatch } from './features/rate-limit/limit-dispatch.ts';
@@ -145,7 +145,6 @@ export type {
 } from './features/stream/status.ts';
 export type { Stream, StreamAdmin } from './features/stream/stream.ts';
 export type { Within } from './features/transactions/within.ts';
-export type { AdminWorkflow } from './features/workflow/admin-workflow.ts';
 export type { WorkflowClient } from './features/workflow/client.ts';
 export {
   type AnyWorkflowContract,
@@ -154,6 +153,8 @@ export {
   type WorkflowSchemas,
   type WorkflowTypeOf,
 } from './features/workflow/contract.ts';
+export type { AdminWorkflow } from './features/workflow/control/admin-workflow.ts';
+export type { WorkflowPlannedCall, WorkflowRedrivePlan } from './features/workflow/control/redrive-plan.ts';
 export type { WorkflowTriggerAction } from './features/workflow/events/trigger.ts';
 export type { WorkflowRedriveAllOptions } from './features/workflow/finding/bulk.ts';
 export type {
@@ -179,8 +180,6 @@ export type {
   WorkflowWorkOptions,
 } from './features/workflow/options.ts';
 export type { WorkflowChunk, WorkflowOutputOptions } from './features/workflow/output/reader.ts';
-export type { WorkflowPlannedCall, WorkflowRedrivePlan } from './features/workflow/redrive-plan.ts';
-export type { WorkflowHistory, WorkflowReplayReport } from './features/workflow/replay.ts';
 export type {
   WorkflowRunInfo,
   WorkflowRunState,
@@ -219,6 +218,7 @@ export type {
   WorkflowUndo,
   WorkflowWaitOptions,
 } from './features/workflow/scope.ts';
+export type { WorkflowHistory, WorkflowReplayReport } from './features/workflow/versions/replay.ts';
 export type { Workflow } from './features/workflow/workflow.ts';
 export { type GracefulShutdownOptions, gracefulShutdown } from './integrations/http/graceful-shutdown.ts';
 export { requestTransaction } from './integrations/http/idempotency/exchange.ts';

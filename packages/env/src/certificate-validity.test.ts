@@ -1,7 +1,7 @@
 import type { X509Certificate } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { CERTIFICATE_VALIDITY_TEXT, certificateValidityReason } from './certificate-validity.ts';
-import { chainError } from './node/certificate-errors.ts';
+import { chainError } from './node/tls/certificate-errors.ts';
 
 test('the phrases are those that released nodes send and released clients expect', () => {
   expect(CERTIFICATE_VALIDITY_TEXT).toEqual({

@@ -225,15 +225,15 @@ const FUNCTIONS: Rows = {
   memory: taking((options) => memory(options), { namespaces: 'Each call returns a backend of its own.' }),
   sqlite: taking((options) => sqlite('unused.db', options), { namespaces: ONE_DATABASE }),
   mysql: taking((options) => mysql({ query: async () => [[], []] }, options), {
-    namespaces: testedIn(`${PEERS}/mysql.test.ts`, 'in a transaction of another database or server'),
+    namespaces: testedIn(`${PEERS}/mysql/mysql.test.ts`, 'in a transaction of another database or server'),
   }),
   postgres: taking((options) => postgres({ query: async () => ({ rows: [], rowCount: 0 }) }, options), {
     namespaces: ['whose search_path leads to a tenant', 'of another database or server', 'only in a later schema'].map(
-      (title) => testedIn(`${PEERS}/postgres-unsafe-clients.test.ts`, title),
+      (title) => testedIn(`${PEERS}/postgres/unsafe-clients.test.ts`, title),
     ),
   }),
   redis: taking((options) => redis({ call: async () => undefined }, options), {
-    namespaces: testedIn(`${PEERS}/redis-namespaces.test.ts`, 'calls are refused while ioredis is in another database'),
+    namespaces: testedIn(`${PEERS}/redis/namespaces.test.ts`, 'calls are refused while ioredis is in another database'),
   }),
   etcd: taking((options) => etcd(options), {
     namespaces: testedIn(`${PEERS}/etcd.test.ts`, 'endpoints of two clusters are refused'),
@@ -246,19 +246,19 @@ const FUNCTIONS: Rows = {
   }),
   quorate: taking((options) => quorate({} as never, options), {
     namespaces: testedIn(
-      'packages/cluster/src/client/foreign-cluster.test.ts',
+      'packages/cluster/src/client/connection/foreign-cluster.test.ts',
       'connects only to the configured cluster id',
     ),
   }),
   openBackend: taking((options) => openBackend('sqlite:unused.db', options), {
-    namespaces: testedIn(`${PEERS}/postgres-unsafe-clients.test.ts`, 'the schema in a URL separates applications'),
+    namespaces: testedIn(`${PEERS}/postgres/unsafe-clients.test.ts`, 'the schema in a URL separates applications'),
   }),
   limitFetch: taking((options, { limit }) => limitFetch(fetch, limit, options)),
   limitDispatch: taking((options, { limit }) => limitDispatch(limit, options)),
   limitRequests: taking((options, { limit }) => limitRequests(limit, options)),
   gracefulShutdown: taking((options, { shared }) => gracefulShutdown(shared, options)),
   idempotency: taking((options, { shared }) => idempotency(shared, options), {
-    identity: testedIn(`${CONFORMANCE}/once.ts`, 'with mismatch if its body differs'),
+    identity: testedIn(`${CONFORMANCE}/coordination/once.ts`, 'with mismatch if its body differs'),
     values: testedIn('tests/contract/plain-text.fixture.ts', 'respondOnce'),
     callbacks: inContract('the idempotency middleware', 'context'),
   }),

@@ -183,7 +183,7 @@ const CLIENT: Rows = {
       connect({ env: shared.context.env as never, endpoints: '127.0.0.1:1', ...options }),
     {
       namespaces: testedIn(
-        'packages/cluster/src/client/foreign-cluster.test.ts',
+        'packages/cluster/src/client/connection/foreign-cluster.test.ts',
         'connects only to the configured cluster id',
       ),
     },

@@ -40,7 +40,7 @@ export const handles = (feature: string, carrier: string, cells: Partial<Row> = 
   ...cells,
 });
 
-const inTriggerCases = (title: string) => testedIn(`${CONFORMANCE}/triggers.ts`, title);
+const inTriggerCases = (title: string) => testedIn(`${CONFORMANCE}/streams/triggers.ts`, title);
 
 /** The row of an `on()`, whose function runs as the handler of a consumer group. */
 export const triggers = (
@@ -144,7 +144,7 @@ const SCHEDULES: Rows = {
 };
 
 const STREAM_ORDER = testedIn(
-  `${CONFORMANCE}/stream-life-cycle.ts`,
+  `${CONFORMANCE}/streams/stream-life-cycle.ts`,
   'a blocked event is shown, and skipped only while it blocks',
 );
 
@@ -185,7 +185,7 @@ const STREAMS: Rows = {
   ...each('StreamBatch', 'transaction complete', { ...LOCAL, outcomes: IN_TRANSACTION }),
 };
 
-const OUTBOX_ORDER = testedIn(`${CONFORMANCE}/outboxes.ts`, 'a dead letter blocks only its own key');
+const OUTBOX_ORDER = testedIn(`${CONFORMANCE}/transactions/outboxes.ts`, 'a dead letter blocks only its own key');
 
 const OUTBOXES: Rows = {
   'Outbox.send': {

@@ -169,7 +169,10 @@ const SCOPE: Rows = {
   'WorkflowScope.waitFor': {
     ...makesRunStuck((wf, options, shared) => wf.waitFor('a', shared.stream('events'), options)),
     values: carriedBy('events'),
-    order: testedIn('packages/engines/src/conformance/event-waits.ts', 'a name gets each event of its key once'),
+    order: testedIn(
+      'packages/engines/src/conformance/workflows/event-waits.ts',
+      'a name gets each event of its key once',
+    ),
   },
   'WorkflowScope.request': {
     ...makesRunStuck((wf, options) => wf.request('question', options)),

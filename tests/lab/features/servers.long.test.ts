@@ -6,9 +6,9 @@ import { startNode } from 'quorate';
 import { openBackend } from 'quorate/engines';
 import { afterAll, describe } from 'vitest';
 import { freePorts } from '../../free-ports.ts';
-import { MysqlServer, mysqlPrograms } from '../../peers/engines/mysql-server.fixture.ts';
-import { PostgresServer, postgresPrograms } from '../../peers/engines/postgres-server.fixture.ts';
-import { RedisServer, redisPrograms } from '../../peers/engines/redis-server.fixture.ts';
+import { MysqlServer, mysqlPrograms } from '../../peers/engines/servers/mysql-server.fixture.ts';
+import { PostgresServer, postgresPrograms } from '../../peers/engines/servers/postgres-server.fixture.ts';
+import { RedisServer, redisPrograms } from '../../peers/engines/servers/redis-server.fixture.ts';
 import { describeOtherWriters } from './other-writers.fixture.ts';
 import { describeDashboard, QUIET } from './suite.fixture.ts';
 

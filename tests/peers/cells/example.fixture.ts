@@ -14,7 +14,7 @@ import pg from 'pg';
 import { expect } from 'vitest';
 import { COMMAND } from '../../../tools/test/command.ts';
 import { type Ended, quorate } from '../../chaos/quorate-command.ts';
-import { PostgresServer, postgresPrograms } from '../engines/postgres-server.fixture.ts';
+import { PostgresServer, postgresPrograms } from '../engines/servers/postgres-server.fixture.ts';
 
 const APP = fileURLToPath(new URL('../../../examples/cells-postgres/app.mjs', import.meta.url));
 const CONFIG = fileURLToPath(new URL('faulty.config.mjs', import.meta.url));

@@ -1,8 +1,8 @@
 import { mysqlCellStore } from '@quorate/services/cells';
 import { createPool, type Pool } from 'mysql2/promise';
 import { afterAll, beforeAll, describe } from 'vitest';
-import { mysqlOrSkipped } from '../engines/installed.fixture.ts';
-import { MysqlServer } from '../engines/mysql-server.fixture.ts';
+import { mysqlOrSkipped } from '../engines/servers/installed.fixture.ts';
+import { MysqlServer } from '../engines/servers/mysql-server.fixture.ts';
 import { storeCases } from './stores.fixture.ts';
 
 describe.each(mysqlOrSkipped().map((program) => [program.name, program] as const))('%s', (_name, program) => {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import Consul from 'consul';
 import { services } from 'quorate/services';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { consulProgram } from '../engines/consul-server.fixture.ts';
+import { consulProgram } from '../engines/servers/consul-server.fixture.ts';
 import { program } from '../own-server.fixture.ts';
 import { eventually, HOST, httpServer, run, scratchDirectory, startDiscoveryNode } from './node.fixture.ts';
 

@@ -2,7 +2,7 @@
 import { Resolver } from 'node:dns/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../free-ports.ts';
-import { ConsulServer, consulProgram } from '../engines/consul-server.fixture.ts';
+import { ConsulServer, consulProgram } from '../engines/servers/consul-server.fixture.ts';
 import { Api, eventually, HOST, startDiscoveryNode } from './node.fixture.ts';
 
 const path = consulProgram();

@@ -5,7 +5,7 @@ import { createServer as createHttpsServer, get } from 'node:https';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { freePorts } from '../../free-ports.ts';
-import { Authority } from '../engines/certificates.fixture.ts';
+import { Authority } from '../engines/servers/certificates.fixture.ts';
 import { eventually, HOST, httpServer, listening, scratchDirectory, startDiscoveryNode } from './node.fixture.ts';
 
 /** Answers `grpc.health.v1.Health/Check` with SERVING for the empty service name, and NOT_SERVING for any other. */

@@ -11,8 +11,8 @@ import { postgres } from 'quorate/engines/postgres';
 import { redis } from 'quorate/engines/redis';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { COMMAND } from '../../../tools/test/command.ts';
-import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
-import { RedisServer, redisPrograms } from './redis-server.fixture.ts';
+import { PostgresServer, postgresPrograms } from './servers/postgres-server.fixture.ts';
+import { RedisServer, redisPrograms } from './servers/redis-server.fixture.ts';
 
 const OPTIONS = { ttlMs: 1000, shards: 16, timeoutMs: 60_000 };
 const ACTORS = 24;

@@ -10,8 +10,8 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { expectNoPlainText } from '../../contract/plain-text.fixture.ts';
 import { realEnv, type Site } from '../../contract/trial.fixture.ts';
 import { encrypting } from '../../contract/values.fixture.ts';
-import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
-import { RedisServer, redisPrograms } from './redis-server.fixture.ts';
+import { PostgresServer, postgresPrograms } from './servers/postgres-server.fixture.ts';
+import { RedisServer, redisPrograms } from './servers/redis-server.fixture.ts';
 
 const QUIET = { onWarning: () => {}, handleSignals: false };
 

@@ -4,8 +4,8 @@ import type { AddressInfo } from 'node:net';
 import { consul } from '@quorate/engines/consul';
 import { createNodeEnv } from '@quorate/env/node';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { testConformance } from './conformance.fixture.ts';
-import { ConsulServer, consulProgram } from './consul-server.fixture.ts';
+import { ConsulServer, consulProgram } from './servers/consul-server.fixture.ts';
+import { testConformance } from './suites/conformance.fixture.ts';
 
 const path = consulProgram();
 if (path === undefined) console.log('skipped: Consul is not installed (conda-forge: consul)');

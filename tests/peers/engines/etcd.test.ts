@@ -4,10 +4,10 @@ import { TcpLink } from '@quorate/engines/conformance';
 import { etcd } from '@quorate/engines/etcd';
 import { createNodeEnv } from '@quorate/env/node';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { EtcdProcess } from '../etcd-process.fixture.ts';
+import { EtcdProcess } from '../etcd/etcd-process.fixture.ts';
 import { program } from '../own-server.fixture.ts';
-import { testConformance } from './conformance.fixture.ts';
-import { testNoHerd } from './herd.fixture.ts';
+import { testConformance } from './suites/conformance.fixture.ts';
+import { testNoHerd } from './suites/herd.fixture.ts';
 
 const path = program('etcd');
 if (path === undefined) console.log('skipped: etcd is not installed (Debian: etcd-server)');

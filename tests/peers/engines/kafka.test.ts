@@ -4,7 +4,7 @@ import { memory } from '@quorate/engines/memory';
 import { kafkaPartitionOf } from '@quorate/patterns/partitioning';
 import { Kafka, logLevel } from 'kafkajs';
 import { afterEach, describe, expect, test } from 'vitest';
-import { KafkaCluster, kcat, newerLibrary } from './kafka-cluster.fixture.ts';
+import { KafkaCluster, kcat, newerLibrary } from './servers/kafka-cluster.fixture.ts';
 
 const path = kcat();
 const library = newerLibrary();

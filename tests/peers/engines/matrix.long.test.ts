@@ -1,9 +1,9 @@
 import { describe } from 'vitest';
 import { describeMatrix } from '../../contract/matrix/matrix.fixture.ts';
-import { onMysql, onPostgres, onRedis } from './contract-servers.fixture.ts';
-import { mysqlOrSkipped } from './installed.fixture.ts';
-import { postgresPrograms } from './postgres-server.fixture.ts';
-import { redisPrograms } from './redis-server.fixture.ts';
+import { onMysql, onPostgres, onRedis } from './contract/contract-servers.fixture.ts';
+import { mysqlOrSkipped } from './servers/installed.fixture.ts';
+import { postgresPrograms } from './servers/postgres-server.fixture.ts';
+import { redisPrograms } from './servers/redis-server.fixture.ts';
 
 const [postgres, [mysql], [redis]] = [postgresPrograms(), mysqlOrSkipped(), redisPrograms()];
 

@@ -3,10 +3,10 @@ import { promisify } from 'node:util';
 import { openBackend } from '@quorate/engines';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { ProcessCluster } from '../../chaos/process-cluster.ts';
-import { applicationWith } from './application.fixture.ts';
-import { MysqlServer, mysqlPrograms } from './mysql-server.fixture.ts';
-import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
-import { RedisServer, redisPrograms } from './redis-server.fixture.ts';
+import { applicationWith } from './applications/application.fixture.ts';
+import { MysqlServer, mysqlPrograms } from './servers/mysql-server.fixture.ts';
+import { PostgresServer, postgresPrograms } from './servers/postgres-server.fixture.ts';
+import { RedisServer, redisPrograms } from './servers/redis-server.fixture.ts';
 
 const PROGRAM = `
   import { openBackend } from '${new URL('../../../packages/engines/src/index.ts', import.meta.url)}';

@@ -4,9 +4,9 @@ import { PostgresBackend, postgres } from '@quorate/engines/postgres';
 import { createPool, type Pool } from 'mysql2/promise';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { mysqlOrSkipped } from './installed.fixture.ts';
-import { MysqlServer } from './mysql-server.fixture.ts';
-import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
+import { mysqlOrSkipped } from './servers/installed.fixture.ts';
+import { MysqlServer } from './servers/mysql-server.fixture.ts';
+import { PostgresServer, postgresPrograms } from './servers/postgres-server.fixture.ts';
 
 const upTo = (length: number): number[] => Array.from({ length }, (_, i) => i);
 const bodiesOf = (found: readonly { body: string }[]): unknown[] => found.map(({ body }) => JSON.parse(body));

@@ -8,9 +8,9 @@ import { startNode } from 'quorate';
 import { createClient, createCluster } from 'redis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { freePorts } from '../../free-ports.ts';
-import { redisOrSkipped } from './installed.fixture.ts';
-import { RedisCluster } from './redis-cluster.fixture.ts';
-import { RedisServer } from './redis-server.fixture.ts';
+import { redisOrSkipped } from './servers/installed.fixture.ts';
+import { RedisCluster } from './servers/redis-cluster.fixture.ts';
+import { RedisServer } from './servers/redis-server.fixture.ts';
 
 const env = createNodeEnv({ log: { level: 'silent' } });
 afterAll(() => env[Symbol.dispose]());

@@ -6,10 +6,10 @@ import { fileURLToPath } from 'node:url';
 import { openBackend, type StreamEvent } from '@quorate/engines';
 import { createConnection } from 'mysql2/promise';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { mysqlOrSkipped } from './installed.fixture.ts';
-import { MysqlServer } from './mysql-server.fixture.ts';
-import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
-import { RedisServer, redisPrograms } from './redis-server.fixture.ts';
+import { mysqlOrSkipped } from './servers/installed.fixture.ts';
+import { MysqlServer } from './servers/mysql-server.fixture.ts';
+import { PostgresServer, postgresPrograms } from './servers/postgres-server.fixture.ts';
+import { RedisServer, redisPrograms } from './servers/redis-server.fixture.ts';
 
 const PROCESSES = 20;
 const DEPOSIT = 121;

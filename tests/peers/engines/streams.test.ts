@@ -5,8 +5,8 @@ import { redis } from '@quorate/engines/redis';
 import { Redis } from 'ioredis';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
-import { RedisServer, redisPrograms } from './redis-server.fixture.ts';
+import { PostgresServer, postgresPrograms } from './servers/postgres-server.fixture.ts';
+import { RedisServer, redisPrograms } from './servers/redis-server.fixture.ts';
 
 const programs = postgresPrograms();
 const [redisProgram] = redisPrograms();

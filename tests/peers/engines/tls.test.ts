@@ -17,12 +17,12 @@ import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test 
 import { quorate } from '../../chaos/quorate-command.ts';
 import { freePorts } from '../../free-ports.ts';
 import { type OwnServer, program } from '../own-server.fixture.ts';
-import { applicationWith } from './application.fixture.ts';
-import { Authority, type Certificate } from './certificates.fixture.ts';
-import { Member } from './clusters.fixture.ts';
-import { PostgresServer, postgresPrograms, unprivileged } from './postgres-server.fixture.ts';
-import { RedisServer, redisPrograms } from './redis-server.fixture.ts';
-import { zookeeperClasses } from './zookeeper-server.fixture.ts';
+import { applicationWith } from './applications/application.fixture.ts';
+import { Authority, type Certificate } from './servers/certificates.fixture.ts';
+import { Member } from './servers/clusters.fixture.ts';
+import { PostgresServer, postgresPrograms, unprivileged } from './servers/postgres-server.fixture.ts';
+import { RedisServer, redisPrograms } from './servers/redis-server.fixture.ts';
+import { zookeeperClasses } from './servers/zookeeper-server.fixture.ts';
 
 const etcdPath = program('etcd');
 const classes = zookeeperClasses();

@@ -1,4 +1,4 @@
-/** Claims that wait in Redis and in a Quorate node. `round-trips.test.ts` counts what they save. */
+/** Claims that wait in Redis and in a Quorate node. `resources/round-trips.test.ts` counts what they save. */
 
 import { type Client, connect, toText } from '@quorate/cluster/client';
 import { type RedisClient, redis } from '@quorate/engines/redis';
@@ -7,11 +7,11 @@ import { Cluster, Redis } from 'ioredis';
 import { createClient, createClientPool, createCluster } from 'redis';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { ProcessCluster } from '../../chaos/process-cluster.ts';
-import { HOUR_MS, WAIT } from './queue-store.fixture.ts';
-import { RedisCluster } from './redis-cluster.fixture.ts';
-import { RedisServer, redisPrograms } from './redis-server.fixture.ts';
-import { openCluster, openRedis } from './stalls.fixture.ts';
-import { testWaitingClaims } from './waiting-claims.fixture.ts';
+import { openCluster, openRedis } from './crashes/stalls.fixture.ts';
+import { RedisCluster } from './servers/redis-cluster.fixture.ts';
+import { RedisServer, redisPrograms } from './servers/redis-server.fixture.ts';
+import { HOUR_MS, WAIT } from './suites/queue-store.fixture.ts';
+import { testWaitingClaims } from './suites/waiting-claims.fixture.ts';
 
 const [program] = redisPrograms();
 

@@ -3,9 +3,9 @@ import { TcpLink } from '@quorate/engines/conformance';
 import { zookeeper } from '@quorate/engines/zookeeper';
 import { createNodeEnv } from '@quorate/env/node';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { testConformance } from './conformance.fixture.ts';
-import { testNoHerd } from './herd.fixture.ts';
-import { ZooKeeperServer, zookeeperClasses } from './zookeeper-server.fixture.ts';
+import { ZooKeeperServer, zookeeperClasses } from './servers/zookeeper-server.fixture.ts';
+import { testConformance } from './suites/conformance.fixture.ts';
+import { testNoHerd } from './suites/herd.fixture.ts';
 
 const classes = zookeeperClasses();
 if (classes === undefined) console.log('skipped: ZooKeeper is not installed (Debian: zookeeper)');

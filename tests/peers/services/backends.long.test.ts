@@ -16,10 +16,10 @@ import { services } from 'quorate/services';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { COMMAND } from '../../../tools/test/command.ts';
 import { ProcessCluster } from '../../chaos/process-cluster.ts';
-import { ConsulServer, consulProgram } from '../engines/consul-server.fixture.ts';
-import { MysqlServer, mysqlPrograms } from '../engines/mysql-server.fixture.ts';
-import { RedisServer, redisPrograms } from '../engines/redis-server.fixture.ts';
-import { EtcdProcess } from '../etcd-process.fixture.ts';
+import { ConsulServer, consulProgram } from '../engines/servers/consul-server.fixture.ts';
+import { MysqlServer, mysqlPrograms } from '../engines/servers/mysql-server.fixture.ts';
+import { RedisServer, redisPrograms } from '../engines/servers/redis-server.fixture.ts';
+import { EtcdProcess } from '../etcd/etcd-process.fixture.ts';
 import { program } from '../own-server.fixture.ts';
 
 const WAIT = { timeout: 60_000, interval: 100 };

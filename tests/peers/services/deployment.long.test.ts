@@ -12,7 +12,7 @@ import { type Mesh, services } from 'quorate/services';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { COMMAND } from '../../../tools/test/command.ts';
 import { quorate } from '../../chaos/quorate-command.ts';
-import { PostgresServer, postgresPrograms } from '../engines/postgres-server.fixture.ts';
+import { PostgresServer, postgresPrograms } from '../engines/servers/postgres-server.fixture.ts';
 
 const WAIT = { timeout: 60_000, interval: 100 };
 const children: ChildProcess[] = [];

@@ -18,7 +18,7 @@ export const operationsMutants: readonly OperationsMutant[] = [
   },
   {
     name: 'the advice on stopping a node ignores the ranges',
-    file: 'cluster/src/node/node-health.ts',
+    file: 'cluster/src/node/health/node-health.ts',
     find: 'source.lossCost()',
     replace: "source.report().store === 'kv' ? { kind: 'nothing' } : source.lossCost()",
     // A range that has lost its majority never becomes ready again.

@@ -8,7 +8,7 @@ export interface WorkflowMutant extends Mutation {
 export const workflowMutants: readonly WorkflowMutant[] = [
   {
     name: 'a receive that has lost a race takes a signal',
-    file: 'engines/src/features/workflow/execution/promise-link.ts',
+    file: 'engines/src/features/workflow/execution/promises/promise-link.ts',
     find: 'link.#origin?.setAwaited?.(!wasAwaited);',
     replace: '',
     way: 'uninterrupted',

@@ -337,6 +337,17 @@ describe('sizes', () => {
     }));
   test('reports an unused exception', () =>
     shows(sizes, { 'a.ts': lines(5), ...exceptions('a.ts', reason) }, 'not too long any more', { 'a.ts': lines(5) }));
+  const files = (count: number, folder: string, extension: string): Files =>
+    Object.fromEntries(Array.from({ length: count }, (_, n) => [`${folder}/f${n}${extension}`, '']));
+  test('reports a folder with more than 25 files', () =>
+    shows(sizes, files(26, src, '.ts'), `${src}:0 26 files, of at most 25`, {
+      ...files(25, src, '.ts'),
+      ...files(25, `${src}/inner`, '.ts'),
+      ...files(1, src, '.md'),
+    }));
+  test.each(['.test.ts', '.fixture.ts'])('counts the %s files of a folder only outside the packages', (extension) =>
+    shows(sizes, files(26, 'tests/peers', extension), 'tests/peers:0 26 files', files(26, src, extension)),
+  );
   test('reports a file over 1 MiB', () =>
     shows(sizes, { 'a.bin': 'x'.repeat((1 << 20) + 1) }, '1048577 bytes', { 'a.bin': 'x'.repeat(1 << 20) }));
 });

@@ -1,12 +1,17 @@
+import { posix } from 'node:path';
 import { isSource } from '../layout.js';
 
 /** @import { Problem, Rule } from '../types.ts' */
 
 const LINES_MAX = 500;
 const BYTES_MAX = 1 << 20;
+const FOLDER_FILES_MAX = 25;
 const EXCEPTIONS = 'tools/check/file-length-exceptions.json';
 
-/** Limits the length of source files and the size of tracked files. @type {Rule} */
+/** Markdown, and the tests and fixtures beside the modules of a package, do not count towards a folder's limit. */
+const NOT_COUNTED = /\.md$|^packages\/.*\.(test|fixture)\.ts$/;
+
+/** Limits the length of source files, the size of tracked files and the number of files in a folder. @type {Rule} */
 export const sizes = {
   name: 'sizes',
   check(repo) {
@@ -32,6 +37,12 @@ export const sizes = {
       const bytes = repo.sizeBytes(path);
       if (bytes > BYTES_MAX)
         problems.push({ path, line: 0, message: `${bytes} bytes, of at most ${BYTES_MAX}: do not track it` });
+    }
+    const counted = repo.paths.filter((path) => !NOT_COUNTED.test(path));
+    for (const [path, { length }] of Map.groupBy(counted, posix.dirname)) {
+      if (length <= FOLDER_FILES_MAX) continue;
+      const message = `${length} files, of at most ${FOLDER_FILES_MAX}: group them in subfolders by topic`;
+      problems.push({ path, line: 0, message });
     }
     return problems;
   },

@@ -1,13 +1,13 @@
 /** Fuzz targets for the native protocol between nodes and clients. */
 
-import { decodeRevision } from '../../../packages/cluster/src/client/data-loss-detector.ts';
-import { decodeMembers } from '../../../packages/cluster/src/client/requester.ts';
+import { decodeMembers } from '../../../packages/cluster/src/client/calls/requester.ts';
+import { decodeRevision } from '../../../packages/cluster/src/client/connection/data-loss-detector.ts';
 import * as commands from '../../../packages/cluster/src/commands/encoding.ts';
 import * as answers from '../../../packages/cluster/src/commands/responses.ts';
 import { CoreMachine } from '../../../packages/cluster/src/core/machine/index.ts';
 import { decodeInSlices } from '../../../packages/cluster/src/core/machine/large-responses.ts';
 import { runToEnd, WorkMeter } from '../../../packages/cluster/src/core/machine/work-meter.ts';
-import * as leases from '../../../packages/cluster/src/core/service/lease-status.ts';
+import * as leases from '../../../packages/cluster/src/core/service/leader/lease-status.ts';
 import * as admin from '../../../packages/cluster/src/protocol/codec/admin-requests.ts';
 import * as keys from '../../../packages/cluster/src/protocol/codec/key-requests.ts';
 import * as statuses from '../../../packages/cluster/src/protocol/codec/statuses.ts';
@@ -17,7 +17,7 @@ import * as watches from '../../../packages/cluster/src/protocol/codec/watches.t
 import { ItemWriter, readItems } from '../../../packages/cluster/src/protocol/envelope.ts';
 import * as failures from '../../../packages/cluster/src/protocol/failures.ts';
 import { coreError } from '../../../packages/cluster/src/protocol/messages.ts';
-import * as snapshots from '../../../packages/cluster/src/raft/snapshot-messages.ts';
+import * as snapshots from '../../../packages/cluster/src/raft/snapshots/snapshot-messages.ts';
 import * as header from '../../../packages/cluster/src/storage/snapshot-format.ts';
 import * as wire from '../../../packages/cluster/src/wire/index.ts';
 import { ByteReader, ByteWriter } from '../../../packages/patterns/src/base/index.ts';

@@ -1,7 +1,7 @@
 /** Fuzz targets for text formats: histories, fault schedules, lab links and addresses. */
 import { readFileSync } from 'node:fs';
 import * as actorFrames from '../../../packages/actors/src/calls/frames.ts';
-import { MembersFile } from '../../../packages/cluster/src/node/members-file.ts';
+import { MembersFile } from '../../../packages/cluster/src/node/membership/members-file.ts';
 import * as addresses from '../../../packages/cluster/src/protocol/addresses.ts';
 import { replaceText } from '../../../packages/cluster/src/storage/text-file.ts';
 import { parametersIn, readBody } from '../../../packages/dashboard/src/http/body.ts';

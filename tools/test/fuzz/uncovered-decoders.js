@@ -11,7 +11,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 const TRUSTED_INPUT = [
   /^actors\/src\/(?:directory\/directory|host\/record)\.ts/,
   /^cluster\/src\/(?:storage|leaderless\/disk)\//,
-  /^cluster\/src\/node\/(?:survivor|origin)\.ts/,
+  /^cluster\/src\/node\/recovery\/(?:survivor|origin)\.ts/,
   /^cluster\/src\/core\/machine\/range\.ts/,
   /^dashboard\/src\/page\/cluster\/keys\//,
   /^dashboard\/src\/cluster\/api\//,

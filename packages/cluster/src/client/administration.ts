@@ -24,8 +24,8 @@ import type {
 } from '../protocol/statuses.ts';
 import type { AuthInfo, UserChange, UserSubject } from '../protocol/users.ts';
 import { leaseId, list, text, wholeNumber } from './arguments.ts';
-import { type AskOptions, decodeMembers, type Requester } from './requester.ts';
-import type { ServerLink } from './server-link.ts';
+import { type AskOptions, decodeMembers, type Requester } from './calls/requester.ts';
+import type { ServerLink } from './connection/server-link.ts';
 import { CALL, checkCalls, READ } from './signatures.ts';
 
 /** A chunk can wait for a range to elect a leader, or for the CRDT stores to synchronize. */

@@ -1,8 +1,8 @@
 import { World } from '@quorate/sim/world';
 import { expect, test } from 'vitest';
 import { CoreError } from '../protocol/errors.ts';
+import type { Requester } from './calls/requester.ts';
 import { ClientLeases } from './client-leases.ts';
-import type { Requester } from './requester.ts';
 
 test('stops renewing a released recipe lease even if revoking it fails', async () => {
   const world = new World({ seed: '1' });

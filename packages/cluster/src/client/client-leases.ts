@@ -7,11 +7,11 @@ import { writeLeaseId } from '../protocol/lease-id.ts';
 import { Operation } from '../protocol/operations.ts';
 import type { LeaseGrantResponse, LeaseRevokeResponse } from '../protocol/requests.ts';
 import type { CallOptions } from '../protocol/statuses.ts';
-import { unlessAborted } from './abort.ts';
 import { leaseId, wholeNumber } from './arguments.ts';
+import { unlessAborted } from './calls/abort.ts';
+import type { Requester } from './calls/requester.ts';
 import { toBytes } from './keys.ts';
 import { Lease, type LeaseChannel } from './lease.ts';
-import type { Requester } from './requester.ts';
 
 /**
  * How long a cancelled caller waits for its lease or key to be released. The release then continues in the background.

@@ -3,13 +3,13 @@ import { readResponse } from '../commands/responses.ts';
 import { type App, SimCluster } from '../node/cluster.fixture.ts';
 import type { CoreError } from '../protocol/errors.ts';
 import { Operation } from '../protocol/operations.ts';
+import { Requester } from './calls/requester.ts';
+import { SESSION_WINDOW } from './calls/session.ts';
 import { Client } from './client.ts';
+import type { Dial } from './connection/server-link.ts';
 import { toText } from './keys.ts';
 import { get, remove } from './operations.ts';
 import { resolveClientOptions } from './options.ts';
-import { Requester } from './requester.ts';
-import type { Dial } from './server-link.ts';
-import { SESSION_WINDOW } from './session.ts';
 
 /** Makes the cluster evict every session except the caller's, as it does when there are too many. */
 async function forgetSessions(app: App): Promise<void> {

@@ -24,6 +24,7 @@ import type { CallOptions } from '../protocol/statuses.ts';
 import type { RangeAdministration } from '../ranges/client/range-administration.ts';
 import { ClusterAdministration } from './administration.ts';
 import { wholeNumber } from './arguments.ts';
+import { Requester } from './calls/requester.ts';
 import { ClientLeases } from './client-leases.ts';
 import { earliestRead, withCompactRevision } from './compacted.ts';
 import type { KeyCalls, ReadOptions, ScanOptions } from './key-calls.ts';
@@ -52,7 +53,6 @@ import { type Lock, lock, tryLock } from './recipes/lock.ts';
 import { Semaphore } from './recipes/semaphore.ts';
 import { Sequence } from './recipes/sequence.ts';
 import { Settings, type SettingsOptions } from './recipes/settings.ts';
-import { Requester } from './requester.ts';
 import { ACQUIRE, CALL, checkCalls, READ } from './signatures.ts';
 import type { Watcher, WatchOptions } from './watcher.ts';
 

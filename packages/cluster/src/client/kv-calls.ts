@@ -4,7 +4,7 @@ import { RangeAdministration } from '../ranges/client/range-administration.ts';
 import type { SendToRanges } from '../ranges/client/range-caller.ts';
 import { RangeStore } from '../ranges/client/range-store.ts';
 import { clientRequestCodec, replyCodec } from '../ranges/protocol/messages.ts';
-import type { Requester } from './requester.ts';
+import type { Requester } from './calls/requester.ts';
 
 /** Connects a client to the transactional key-value store. Nothing is sent until the store is used. */
 export class KvCalls {

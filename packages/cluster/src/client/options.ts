@@ -2,7 +2,7 @@ import type { Address, ConnectionHandler, Env } from '@quorate/env';
 import type { Names } from '@quorate/patterns/base';
 import { parseAddress } from '../protocol/addresses.ts';
 import { checkOptions, describeValue, invalidArgument, wholeNumber } from './arguments.ts';
-import type { Dial, Login } from './server-link.ts';
+import type { Dial, Login } from './connection/server-link.ts';
 
 /** The parts of the runtime environment that a client needs. */
 export type ClientEnv = Pick<Env, 'clock' | 'timers' | 'tasks' | 'random' | 'net'>;

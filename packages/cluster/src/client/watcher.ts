@@ -7,8 +7,8 @@ import { Operation, Status } from '../protocol/operations.ts';
 import type { WatchEvent, WatchMessage, WatchRequest } from '../protocol/requests.ts';
 import { abortError, validateSignal } from '../protocol/waiting-list.ts';
 import { atLeast, oneOf, wholeNumber } from './arguments.ts';
+import type { Stream } from './calls/stream-table.ts';
 import { type Keys, toRange } from './keys.ts';
-import type { Stream } from './stream-table.ts';
 
 /** Options for `Client.watch`. */
 export interface WatchOptions {

@@ -1,5 +1,5 @@
 import { binaryFromBytes, bytesFromBinary, withoutStack } from '@quorate/patterns/base';
-import type { StoredVersion } from '../core/machine/stored-version.ts';
+import type { StoredVersion } from '../core/machine/keys/stored-version.ts';
 import { Kind } from '../protocol/codec/kinds.ts';
 import { CoreError } from '../protocol/errors.ts';
 import { coreError } from '../protocol/messages.ts';

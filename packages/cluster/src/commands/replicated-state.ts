@@ -1,6 +1,6 @@
-import type { KeySpace } from '../core/machine/key-space.ts';
-import type { Lease, ReplicatedLeases } from '../core/machine/replicated-leases.ts';
-import type { ReplicatedUsers } from '../core/machine/replicated-users.ts';
+import type { ReplicatedUsers } from '../core/machine/auth/replicated-users.ts';
+import type { KeySpace } from '../core/machine/keys/key-space.ts';
+import type { Lease, ReplicatedLeases } from '../core/machine/leases/replicated-leases.ts';
 import type { Sliced } from '../core/machine/work-meter.ts';
 import type { KeyedPut } from '../protocol/codec/key-requests.ts';
 import type { EpochRecord } from '../protocol/epoch-records.ts';

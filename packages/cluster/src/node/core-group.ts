@@ -14,9 +14,9 @@ import {
   StorageError,
 } from '../storage/index.ts';
 import type { NodeTransport } from '../transport/index.ts';
-import { logCatchingUp } from './catching-up-log.ts';
+import { logCatchingUp } from './health/catching-up-log.ts';
+import { logRoles } from './health/role-log.ts';
 import type { NodeContext } from './node-context.ts';
-import { logRoles } from './role-log.ts';
 
 /** The Raft group of the consistent core. */
 const CORE_GROUP: GroupId = GroupId.of(0);

@@ -4,9 +4,9 @@ export { type BackupSummary, includesCrdt, summarizeBackup } from './backup/back
 export { type RestoreBackupConfig, restoreBackup } from './backup/restore-backup.ts';
 export { type CoreNodeConfig, CRDT_DIRECTORY, type CrdtStores, NodeConfigError } from './config.ts';
 export type { CoreNode } from './core-node.ts';
-export { clusterIdOf, founderIdOf } from './founder-ids.ts';
-export { logHealth } from './health-log.ts';
+export { logHealth } from './health/health-log.ts';
+export { clusterIdOf, founderIdOf } from './membership/founder-ids.ts';
 export type { NodeRanges } from './node-ranges.ts';
-export { type RecoverConfig, type RecoveryReport, recoverDataDirectory } from './recover.ts';
-export { type RestoreConfig, type Restored, restoreDataDirectory } from './restore.ts';
+export { type RecoverConfig, type RecoveryReport, recoverDataDirectory } from './recovery/recover.ts';
+export { type RestoreConfig, type Restored, restoreDataDirectory } from './recovery/restore.ts';
 export { startCoreNode } from './start-core-node.ts';

@@ -1,6 +1,6 @@
 import type { Env } from '@quorate/env';
 import type { CoreNodeConfig } from './config.ts';
-import type { NodeIdentity } from './identity.ts';
+import type { NodeIdentity } from './membership/identity.ts';
 
 /** What the steps of a node's start share. */
 export interface NodeContext {

@@ -1,7 +1,7 @@
 import type { Env } from '@quorate/env';
 import { type CoreNodeConfig, checkConfig } from './config.ts';
 import type { CoreNode } from './core-node.ts';
-import { identify } from './identity.ts';
+import { identify } from './membership/identity.ts';
 import { RunningNode } from './running-node.ts';
 
 /**

@@ -1,5 +1,5 @@
 import { DiskError, type Env } from '@quorate/env';
-import type { ReplicatedUsers } from '../core/machine/replicated-users.ts';
+import type { ReplicatedUsers } from '../core/machine/auth/replicated-users.ts';
 import { readText, replaceText } from '../storage/text-file.ts';
 
 const FILE = 'users.json';

@@ -2,7 +2,7 @@ import { Instant } from '@quorate/patterns/base';
 import type { Configuration, Entry, SnapshotMark } from '@quorate/patterns/consensus/raft';
 import { describe, expect, test } from 'vitest';
 import { Applier, type ApplyBudget } from './applier.ts';
-import { PendingProposals } from './pending-proposals.ts';
+import { PendingProposals } from './requests/pending-proposals.ts';
 import type { StateMachine } from './types.ts';
 
 const NOBODY: Configuration = { voters: [], outgoing: [], learners: [], learnersNext: [] };

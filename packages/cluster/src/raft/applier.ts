@@ -1,9 +1,9 @@
 import type { Instant } from '@quorate/patterns/base';
 import type { Entry, SnapshotMark } from '@quorate/patterns/consensus/raft';
 import { ApplyQueue } from './apply-queue.ts';
-import type { PendingProposals } from './pending-proposals.ts';
-import type { Restored } from './restart.ts';
-import { TrailingEntries } from './trailing-entries.ts';
+import type { Restored } from './persistence/restart.ts';
+import type { PendingProposals } from './requests/pending-proposals.ts';
+import { TrailingEntries } from './snapshots/trailing-entries.ts';
 import type { Proposal, StateMachine } from './types.ts';
 
 /** How much all groups together may apply in one turn before I/O is served again. */

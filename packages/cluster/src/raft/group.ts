@@ -10,14 +10,14 @@ import type {
 import type { GroupId, PersistRequest } from '../storage/types.ts';
 import { Applier, type ApplyBudget } from './applier.ts';
 import { Candidates } from './candidates.ts';
-import { Changes } from './changes.ts';
 import { GroupError } from './errors.ts';
-import { HeldMessages } from './held-messages.ts';
 import type { RaftKernel } from './kernel.ts';
 import type { ResolvedGroupOptions } from './options.ts';
-import { PendingProposals } from './pending-proposals.ts';
-import { ReadBarriers } from './read-barriers.ts';
-import type { Restored } from './restart.ts';
+import { HeldMessages } from './persistence/held-messages.ts';
+import type { Restored } from './persistence/restart.ts';
+import { Changes } from './requests/changes.ts';
+import { PendingProposals } from './requests/pending-proposals.ts';
+import { ReadBarriers } from './requests/read-barriers.ts';
 import type { GroupStatus, Proposal, RaftGroup, StateMachine } from './types.ts';
 
 /** Maximum size of an entry. It must fit into one frame together with its message. */

@@ -10,13 +10,13 @@ import { createAlarm } from './alarm.ts';
 import { type ApplyBudget, isSpent } from './applier.ts';
 import { Deadlines } from './deadlines.ts';
 import { type GroupCounts, type GroupPort, HostedGroup } from './group.ts';
-import { GroupSnapshots } from './group-snapshots.ts';
 import type { CreateKernel } from './kernel.ts';
 import { type GroupOptions, resolveGroupOptions } from './options.ts';
 import { Outbox } from './outbox.ts';
-import { PersistBatch } from './persist-batch.ts';
-import { recover, restoreMachine } from './restart.ts';
-import { takeSnapshot } from './snapshot-taking.ts';
+import { PersistBatch } from './persistence/persist-batch.ts';
+import { recover, restoreMachine } from './persistence/restart.ts';
+import { GroupSnapshots } from './snapshots/group-snapshots.ts';
+import { takeSnapshot } from './snapshots/snapshot-taking.ts';
 import type { RaftGroup, StateMachine } from './types.ts';
 
 /** How much all groups together apply in one turn before I/O is served again. */

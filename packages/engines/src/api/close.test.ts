@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { memory } from '../backends/memory/index.ts';
+import { claimOf } from '../conformance/coordination/request-claim.ts';
 import { PortLink } from '../conformance/port-link.ts';
-import { claimOf } from '../conformance/request-claim.ts';
 import { Coordinator } from '../coordinator.ts';
 import { sleep } from '../runtime/async/time.ts';
 import { simulated as inSimulation } from './simulated.fixture.ts';

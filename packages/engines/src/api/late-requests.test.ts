@@ -1,7 +1,7 @@
 /** A request that has timed out may still be applied, even after the request that was meant to undo it. */
 
 import { expect, test } from 'vitest';
-import { claimOf } from '../conformance/request-claim.ts';
+import { claimOf } from '../conformance/coordination/request-claim.ts';
 import { sleep } from '../runtime/async/time.ts';
 import { EngineError, leaseLost } from '../runtime/errors/engine-error.ts';
 import { simulated } from './simulated.fixture.ts';

@@ -3,9 +3,9 @@ import type { QueueListFilter } from '../features/queue/options.ts';
 import type { WorkflowFindOptions } from '../features/workflow/finding/filter.ts';
 import { sleep } from '../runtime/async/time.ts';
 import { expectCode, expectEqual } from './expect.ts';
-import { COMPLETE, storeCase } from './queue-worker.ts';
+import { COMPLETE, storeCase } from './queues/queue-worker.ts';
 import type { EngineCase } from './subject.ts';
-import { workflowCase } from './workflow-case.ts';
+import { workflowCase } from './workflows/workflow-case.ts';
 
 /** Long enough for every backend's clock to advance. */
 const GAP_MS = 5;

@@ -3,11 +3,11 @@ import { writeStats } from '../features/stats/samples.ts';
 import type { Stats } from '../features/stats/types.ts';
 import { sleep } from '../runtime/async/time.ts';
 import { expectEqual, expectThat } from './expect.ts';
-import { queueCase } from './queue-case.ts';
-import { HOUR_MS } from './queue-worker.ts';
-import { entries, QUICK, streamCase } from './stream-world.ts';
+import { queueCase } from './queues/queue-case.ts';
+import { HOUR_MS } from './queues/queue-worker.ts';
+import { entries, QUICK, streamCase } from './streams/stream-world.ts';
 import { type EngineCase, withClients } from './subject.ts';
-import { workflowCase } from './workflow-case.ts';
+import { workflowCase } from './workflows/workflow-case.ts';
 
 const DELAY_MS = 400;
 

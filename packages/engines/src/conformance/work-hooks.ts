@@ -5,9 +5,9 @@ import type { Capability } from '../ports/capabilities.ts';
 import type { FailedWork, Work } from '../runtime/handlers/work.ts';
 import type { CoordinatorOptions } from '../runtime/options.ts';
 import { randomId } from '../runtime/random-id.ts';
+import { NO_GRACE, saltedCodec } from './data/values.ts';
 import { expectEqual, expectThat } from './expect.ts';
 import { type EngineCase, type EngineClient, hasOneWriter, waitUntil, withClients } from './subject.ts';
-import { NO_GRACE, saltedCodec } from './values.ts';
 
 interface Scene {
   readonly client: EngineClient;

@@ -1,7 +1,7 @@
 /** What the functions that open each kind of backend receive and return. */
 
 import type { QuorateClient } from '../backends/quorate/client.ts';
-import { findInstalled } from '../backends/support/installed.ts';
+import { findInstalled } from '../backends/support/drivers/installed.ts';
 import type { Coordinator } from '../coordinator.ts';
 import type { BackendOptions } from '../runtime/options.ts';
 import { OpenError } from './url.ts';

@@ -1,6 +1,6 @@
 /** A `mysql2` pool from a URL. An application gets the driver's pool size, and a command a small pool. */
 import type { Socket } from 'node:net';
-import { lacksField } from '../backends/support/driver-versions.ts';
+import { lacksField } from '../backends/support/drivers/driver-versions.ts';
 import type { Access, Module } from './access.ts';
 import { uriForMysql2 } from './mysql-uri.ts';
 import type { QueryTimeout } from './query-timeout.ts';

@@ -1,5 +1,5 @@
 /** Connects to a Redis server, to its whole cluster if it is a cluster node, or to the primary that Sentinels name. */
-import { tooOld } from '../backends/support/driver-versions.ts';
+import { tooOld } from '../backends/support/drivers/driver-versions.ts';
 import { EngineError } from '../runtime/errors/engine-error.ts';
 import type { Module } from './access.ts';
 import { followFailovers } from './node-redis-failover.ts';

@@ -1,7 +1,7 @@
 import { World } from '@quorate/sim/world';
 import { expect, test, vi } from 'vitest';
 import { memory } from '../backends/memory/index.ts';
-import { claimOf } from '../conformance/request-claim.ts';
+import { claimOf } from '../conformance/coordination/request-claim.ts';
 import type { Coordinator } from '../coordinator.ts';
 import { sleep } from '../runtime/async/time.ts';
 import type { RecordStore } from './backend.ts';

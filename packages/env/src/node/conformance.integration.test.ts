@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, test } from 'vitest';
 import { clockConformance, diskConformance, netConformance, randomConformance } from '../conformance/index.ts';
 import { FaultyDisk } from '../testing/index.ts';
-import { certificate } from './certificates.fixture.ts';
 import { Credentials, createNodeEnv, makeSharedKey, SharedKeys } from './index.ts';
+import { certificate } from './tls/certificates.fixture.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-env-'));
 const env = createNodeEnv({ log: { level: 'silent' } });

@@ -1,11 +1,11 @@
 import type { Env } from '../env.ts';
-import type { Credentials } from './credentials.ts';
-import { NodeDisk } from './disk.ts';
+import { NodeDisk } from './disk/disk.ts';
+import { SyncMode } from './disk/sync-mode.ts';
 import { NodeLog, type NodeLogOptions } from './log.ts';
-import { NodeNet } from './net.ts';
+import { NodeNet } from './net/net.ts';
 import { createNodeRuntime, type NodeRuntime } from './runtime.ts';
-import type { SharedKeys } from './shared-keys.ts';
-import { SyncMode } from './sync-mode.ts';
+import type { Credentials } from './tls/credentials.ts';
+import type { SharedKeys } from './tls/shared-keys.ts';
 
 export interface NodeEnvOptions {
   /** Makes the random streams reproducible. Default: a random seed. */

@@ -1,10 +1,10 @@
 /** The part of the Node.js environment that has no I/O, so that its users do not load the code for sockets and files. */
 import type { Env } from '../env.ts';
-import { checkSuspend, NodeClock, NodeEventLoop } from './clock.ts';
-import { native } from './native-timers.ts';
 import { NodeRandom } from './random.ts';
-import { NodeTimers } from './timers.ts';
-import { Turn } from './turn.ts';
+import { checkSuspend, NodeClock, NodeEventLoop } from './time/clock.ts';
+import { native } from './time/native-timers.ts';
+import { NodeTimers } from './time/timers.ts';
+import { Turn } from './time/turn.ts';
 
 /** Another bundled copy of this package recognises it too. */
 const IS_RUNTIME = Symbol.for('quorate.NodeRuntime');

@@ -1,4 +1,4 @@
-import { BrandedError } from '../base/branded-error.ts';
+import { BrandedError } from '../base/errors/branded-error.ts';
 import type { AskFailure } from './asks.ts';
 import type { Rejection } from './turn-types.ts';
 

@@ -14,7 +14,7 @@ import { ActorError, deadlockError, errorOfFailure, errorOfRejection, NOT_APPLIE
 import { type AskEffect, type AskInput, Asks } from './asks.ts';
 import type { CallChain } from './call-chain.ts';
 import { Deque } from './deque.ts';
-import { RestartIntensity, type RestartIntensityOptions } from './restart-intensity.ts';
+import { RestartIntensity, type RestartIntensityOptions } from './supervision/restart-intensity.ts';
 import type { ActorOptions, Rejection, TurnEffect, TurnInput, TurnSchedulerOptions } from './turn-types.ts';
 import { TurnScheduler } from './turns.ts';
 import { type Probe, type WaitForEffect, WaitForGraph, type WaitForInput } from './wait-for-graph.ts';

@@ -1,4 +1,4 @@
-import { fieldOf } from './field-of.ts';
+import { fieldOf } from './errors/field-of.ts';
 
 /**
  * Calls a listener of the application, without awaiting it. If it throws or rejects, `onFailure` gets the error, so

@@ -2,7 +2,7 @@
  * Validation of numeric arguments. Each check builds its message only on failure. The checks reject `NaN`, which
  * compares false with everything, and strings (common in configuration), which `+` would concatenate.
  */
-import { InvariantError } from './assert.ts';
+import { InvariantError } from './errors/assert.ts';
 
 function refuse(name: string, rule: string, value: unknown): never {
   throw new InvariantError(`${name} must be ${rule}, not ${typeof value === 'string' ? `'${value}'` : String(value)}`);

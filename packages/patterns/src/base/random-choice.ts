@@ -1,4 +1,4 @@
-import { assert } from './assert.ts';
+import { assert } from './errors/assert.ts';
 
 /** A function that returns a uniform number in [0, 1), such as `float` of a random stream from `@quorate/env`. */
 export type RandomNumber = () => number;

@@ -2,7 +2,7 @@
  * Checks the arguments of public methods against their declared signatures. A class declares every method in a
  * {@link Signatures} table, so the compiler reports a method or an option that would go unchecked.
  */
-import { shownValue } from './shown-value.ts';
+import { shownValue } from './text/shown-value.ts';
 import { objectionToNames } from './unknown-names.ts';
 
 /** Marks an option that narrows what a call reads or changes. It may be left out, but not be undefined. */

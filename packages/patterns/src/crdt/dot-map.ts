@@ -11,7 +11,7 @@
 import { assert } from '../base/index.ts';
 import type { DotContext } from '../time/index.ts';
 import type { DotStore } from './causal.ts';
-import { PersistentMap, PersistentMapBuilder } from './persistent-map.ts';
+import { PersistentMap, PersistentMapBuilder } from './persistent-map/persistent-map.ts';
 
 export interface DotMap<V> {
   readonly entries: PersistentMap<V>;

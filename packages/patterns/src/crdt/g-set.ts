@@ -1,7 +1,7 @@
 /** A grow-only set, whose merge is the union. Shapiro et al., "A Comprehensive Study …", 2011, specification 11. */
 import { textKey, wellFormedKey } from '../base/index.ts';
 import type { Crdt } from './crdt.ts';
-import { type MergeRule, PersistentMap } from './persistent-map.ts';
+import { type MergeRule, PersistentMap } from './persistent-map/persistent-map.ts';
 
 export type GSet = PersistentMap<true>;
 

@@ -13,7 +13,7 @@ import { textKey, wellFormedKey } from '../base/index.ts';
 import { DotContext } from '../time/index.ts';
 import { type Causal, type CausalType, causalType, contextOf } from './causal.ts';
 import { type DotMap, dotMapStore, partOf } from './dot-map.ts';
-import { PersistentMap } from './persistent-map.ts';
+import { PersistentMap } from './persistent-map/persistent-map.ts';
 
 export type OrMap<S> = Causal<DotMap<S>>;
 

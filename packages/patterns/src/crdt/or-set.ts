@@ -12,7 +12,7 @@ import { DotContext } from '../time/index.ts';
 import { type Causal, type CausalType, causalType, contextOf } from './causal.ts';
 import { type DotMap, dotMapStore, partOf } from './dot-map.ts';
 import { type Dots, dotsStore, nothingCodec } from './dots.ts';
-import { PersistentMap } from './persistent-map.ts';
+import { PersistentMap } from './persistent-map/persistent-map.ts';
 
 export type OrSetStore = DotMap<Dots<true>>;
 export type OrSet = Causal<OrSetStore>;

@@ -70,7 +70,7 @@ type Read<P> = FollowerReadsInput<P> & { readonly kind: 'read' };
  * Decides whether a follower serves, delays, forwards or refuses each read.
  *
  * A reference implementation: no Quorate feature uses it. For the same problem in production, see
- * packages/cluster/src/raft/read-barriers.ts.
+ * packages/cluster/src/raft/requests/read-barriers.ts.
  */
 export class FollowerReads<P> {
   readonly #replica: ReadableReplica<P>;

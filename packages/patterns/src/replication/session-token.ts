@@ -15,7 +15,7 @@
  * Tokens are immutable and hold two positions. A session needs one token per log.
  */
 import { compareHybrid, type HybridTimestamp, hybridTimestamp, VectorClock } from '../time/index.ts';
-import type { LogPosition } from './generation-history.ts';
+import type { LogPosition } from './log/generation-history.ts';
 
 /** The operations on one type of position. */
 export interface Positions<P> {

@@ -12,10 +12,10 @@ import {
   SessionToken,
   timePositions,
 } from './index.ts';
-import { LogBench, logOf } from './log-bench.fixture.ts';
-import { LogChaos } from './log-chaos.fixture.ts';
-import { type Bug, LogCluster } from './log-cluster.fixture.ts';
-import { ASYNC, semi } from './log-runs.fixture.ts';
+import { LogBench, logOf } from './log/log-bench.fixture.ts';
+import { LogChaos } from './log/log-chaos.fixture.ts';
+import { type Bug, LogCluster } from './log/log-cluster.fixture.ts';
+import { ASYNC, semi } from './log/log-runs.fixture.ts';
 
 const at = (generation: number, index: number): LogPosition => ({ generation, index });
 

@@ -1,16 +1,16 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { expect, test } from 'vitest';
-import { Bulkhead } from './bulkhead.ts';
+import { StaleWhileRevalidate } from './cache/stale-while-revalidate.ts';
 import type { CallContext, Policy } from './call.ts';
-import { CircuitBreaker } from './circuit-breaker.ts';
+import { CircuitBreaker } from './circuit/circuit-breaker.ts';
 import { compose } from './compose.ts';
-import { AimdLimit } from './concurrency-limit.ts';
 import { Fallback } from './fallback.ts';
-import { Hedge } from './hedge.ts';
-import { LimitConcurrency } from './limit-concurrency.ts';
-import { RateLimit } from './rate-limit.ts';
-import { Retry } from './retry.ts';
-import { StaleWhileRevalidate } from './stale-while-revalidate.ts';
+import { Bulkhead } from './limits/bulkhead.ts';
+import { AimdLimit } from './limits/concurrency-limit.ts';
+import { LimitConcurrency } from './limits/limit-concurrency.ts';
+import { RateLimit } from './limits/rate-limit.ts';
+import { Hedge } from './retries/hedge.ts';
+import { Retry } from './retries/retry.ts';
 import { Timeout } from './timeout.ts';
 import { FakeTime, settle } from './world.fixture.ts';
 

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { Bulkhead } from './bulkhead.ts';
 import type { Policy } from './call.ts';
-import { CircuitBreaker } from './circuit-breaker.ts';
+import { CircuitBreaker } from './circuit/circuit-breaker.ts';
 import { compose } from './compose.ts';
-import { Retry } from './retry.ts';
+import { Bulkhead } from './limits/bulkhead.ts';
+import { Retry } from './retries/retry.ts';
 import { Timeout } from './timeout.ts';
 import { Deferred, FakeTime, outcomeOf, settle } from './world.fixture.ts';
 

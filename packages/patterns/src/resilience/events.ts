@@ -1,4 +1,4 @@
-import type { CircuitState } from './circuit.ts';
+import type { CircuitState } from './circuit/circuit.ts';
 
 /** An event published by a policy. `policy` is the `name` from its options. */
 export type ResilienceEvent =

@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest';
-import { Bulkhead } from './bulkhead.ts';
 import type { Policy } from './call.ts';
-import { CircuitBreaker } from './circuit-breaker.ts';
+import { CircuitBreaker } from './circuit/circuit-breaker.ts';
 import { compose } from './compose.ts';
 import { Fallback } from './fallback.ts';
-import { Hedge } from './hedge.ts';
-import { LimitConcurrency } from './limit-concurrency.ts';
-import { Retry } from './retry.ts';
-import { ShedLoad } from './shed-load.ts';
+import { Bulkhead } from './limits/bulkhead.ts';
+import { LimitConcurrency } from './limits/limit-concurrency.ts';
+import { ShedLoad } from './limits/shed-load.ts';
+import { Hedge } from './retries/hedge.ts';
+import { Retry } from './retries/retry.ts';
 import { Timeout } from './timeout.ts';
 import { FakeTime, outcomeOf } from './world.fixture.ts';
 

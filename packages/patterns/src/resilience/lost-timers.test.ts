@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { compose } from './compose.ts';
-import { Hedge } from './hedge.ts';
-import { RateLimit } from './rate-limit.ts';
+import { RateLimit } from './limits/rate-limit.ts';
+import { Hedge } from './retries/hedge.ts';
 import { Timeout } from './timeout.ts';
 import { FakeTime, outcomeOf, settle } from './world.fixture.ts';
 import type { Time } from './world.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { StaleWhileRevalidate } from './cache/stale-while-revalidate.ts';
 import { compose } from './compose.ts';
-import { StaleWhileRevalidate } from './stale-while-revalidate.ts';
 import { FakeTime, outcomeOf, settle } from './world.fixture.ts';
 
 /** Counts listeners, as Node.js does for its leak warning. */

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { CountWindow } from './call-window.ts';
+import { CountWindow } from './circuit/call-window.ts';
 import { DueItem, DueList } from './due-list.ts';
 import { SlidingWindow } from './sliding-window.ts';
 

@@ -8,7 +8,7 @@
  * The steps after it must eventually succeed if retried. Without a pivot, the first retriable step is the point of no
  * return.
  */
-import { BrandedError } from '../base/branded-error.ts';
+import { BrandedError } from '../base/errors/branded-error.ts';
 import { assert } from '../base/index.ts';
 
 /** The data available to a step. */

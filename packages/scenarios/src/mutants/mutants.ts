@@ -49,7 +49,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'lost-session',
     story: 'Snapshots omit the session table, so a node that installs one cannot deduplicate retries.',
-    file: 'cluster/src/core/machine/snapshot-writer.ts',
+    file: 'cluster/src/core/machine/snapshots/snapshot-writer.ts',
     find: 'yield* section(block, Section.sessions, frozen.sessions, writeSession);',
     replace: '',
     plan: plans.lostAnswers,
@@ -59,7 +59,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'truncate-committed',
     story: 'A follower truncates its log after an append request even without a conflict (Raft, section 5.3, step 3).',
-    file: 'patterns/src/consensus/raft/following.ts',
+    file: 'patterns/src/consensus/raft/replication/following.ts',
     find: 'if (rules.conflicts(log.termAt(entry.index), entry.term)) {',
     replace: 'if (rules !== undefined) {',
     plan: plans.brokenPipelines,
@@ -89,7 +89,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'lease-expires-on-two-leaders',
     story: 'A new leader expires leases before the TTL that its predecessor promised to their holders.',
-    file: 'cluster/src/core/service/leader-leases.ts',
+    file: 'cluster/src/core/service/leader/leader-leases.ts',
     find: '({ id, ttlMs: ttlSeconds * 1000 }));',
     replace: '({ id, ttlMs: 0 }));',
     plan: plans.drawn(['kill', 'partition']),
@@ -109,7 +109,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'log-writes-over-values',
     story: 'The log overwrites the buffers of discarded entries, although stored values still use them.',
-    file: 'patterns/src/consensus/raft/log.ts',
+    file: 'patterns/src/consensus/raft/log/log.ts',
     find: 'this.#entries = this.#entries.slice(base - this.#base);',
     replace: 'for (const { data } of this.#entries.splice(0, base - this.#base)) data?.fill(0);',
     plan: plans.largeValuesOutliveTheirEntries,
@@ -119,7 +119,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'snapshot-blocks-share-a-buffer',
     story: 'All snapshot blocks that span two chunks are assembled in one buffer, which stored values still use.',
-    file: 'cluster/src/core/machine/snapshot-reader.ts',
+    file: 'cluster/src/core/machine/snapshots/snapshot-reader.ts',
     find: 'const bytes = new Uint8Array(length);',
     // The buffer is only as large as the largest block so far. With a larger one, the bug would be hidden, because
     // values are copied out of a buffer that is less than half used.
@@ -210,7 +210,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'permissions-merged-once',
     story: "A user's combined permissions are cached and not recomputed when the roles change.",
-    file: 'cluster/src/core/machine/replicated-users.ts',
+    file: 'cluster/src/core/machine/auth/replicated-users.ts',
     find: 'this.#allowed.clear();',
     replace: '',
     plan: plans.rightsComeAndGo,
@@ -230,7 +230,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'nested-transaction-unseen',
     story: 'Permission checks ignore operations in nested transactions.',
-    file: 'cluster/src/core/machine/permission-checks.ts',
+    file: 'cluster/src/core/machine/auth/permission-checks.ts',
     find: 'return mayTransact(state, caller, operation);',
     replace: 'return true;',
     plan: plans.rightsComeAndGo,
@@ -240,7 +240,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'login-outlives-its-password',
     story: 'A logged-in client is still served after its password has been changed.',
-    file: 'cluster/src/core/machine/replicated-users.ts',
+    file: 'cluster/src/core/machine/auth/replicated-users.ts',
     find: 'return this.#users.get(name)?.generation !== generation;',
     replace: 'return !this.#users.has(name);',
     plan: plans.rightsComeAndGo,

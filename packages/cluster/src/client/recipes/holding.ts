@@ -1,8 +1,8 @@
 import { rejects, throws, withoutStack } from '@quorate/patterns/base';
 import { CoreError } from '../../protocol/errors.ts';
 import type { Compare } from '../../protocol/requests.ts';
-import { LinkedSignal } from '../abort.ts';
 import { describeValue, invalidArgument } from '../arguments.ts';
+import { LinkedSignal } from '../calls/abort.ts';
 import { leasesOf } from '../client-leases.ts';
 import type { KeyCalls } from '../key-calls.ts';
 import type { Bytes } from '../keys.ts';

@@ -3,7 +3,7 @@ import { compareBytes } from '../../protocol/compare-bytes.ts';
 import { CoreError } from '../../protocol/errors.ts';
 import { hexLeaseId } from '../../protocol/lease-id.ts';
 import type { Compare } from '../../protocol/requests.ts';
-import { LinkedSignal } from '../abort.ts';
+import { LinkedSignal } from '../calls/abort.ts';
 import { leasesOf } from '../client-leases.ts';
 import type { KeyCalls } from '../key-calls.ts';
 import type { Bytes } from '../keys.ts';

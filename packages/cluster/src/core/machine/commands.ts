@@ -10,10 +10,10 @@ import type { CoreError } from '../../protocol/errors.ts';
 import { LONG_LEASES_SINCE } from '../../protocol/lease-id.ts';
 import { coreError } from '../../protocol/messages.ts';
 import type { TxnOperationResponse } from '../../protocol/requests.ts';
+import { checkPermissions } from './auth/permission-checks.ts';
+import { assignSession, checkSessionOwner } from './auth/session-owners.ts';
 import { encodeInSlices, responseCost } from './large-responses.ts';
-import { checkPermissions } from './permission-checks.ts';
 import { Reply } from './reply.ts';
-import { assignSession, checkSessionOwner } from './session-owners.ts';
 import type { CoreState } from './state.ts';
 import type { Sliced } from './work-meter.ts';
 

@@ -7,7 +7,7 @@ import { readKeyValue, writeKeyValue } from '../../protocol/codec/key-values.ts'
 import { Kind } from '../../protocol/codec/kinds.ts';
 import { CoreError } from '../../protocol/errors.ts';
 import type { KeyValue, TxnOperationResponse } from '../../protocol/requests.ts';
-import { encodedBytes } from './stored-version.ts';
+import { encodedBytes } from './keys/stored-version.ts';
 import { Cost, type Sliced, unitsOfBytes, type WorkMeter } from './work-meter.ts';
 
 /** The most by which `encodedBytes` can underestimate one key, and the largest head of a response. */

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import type { RangeRequest, RangeResponse } from '../../protocol/requests.ts';
-import { KeySpace } from './key-space.ts';
+import { KeySpace } from './keys/key-space.ts';
+import { spanOf } from './keys/value-arena.ts';
+import { ReplicatedLeases } from './leases/replicated-leases.ts';
 import { readRange } from './range.ts';
-import { ReplicatedLeases } from './replicated-leases.ts';
-import { spanOf } from './value-arena.ts';
 import { runToEnd, WorkMeter } from './work-meter.ts';
 
 test('a page examines only the keys it returns and still reports the total, at any revision', () => {

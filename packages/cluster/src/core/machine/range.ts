@@ -2,9 +2,9 @@ import { binaryFromBytes } from '@quorate/patterns/base';
 import type { CoreError } from '../../protocol/errors.ts';
 import { coreError } from '../../protocol/messages.ts';
 import type { KeyValue, RangeRequest, RangeResponse, SortTarget } from '../../protocol/requests.ts';
-import { keyRange } from './key-range.ts';
-import type { KeySpace } from './key-space.ts';
-import { KeyOnly, type StoredVersion } from './stored-version.ts';
+import { keyRange } from './keys/key-range.ts';
+import type { KeySpace } from './keys/key-space.ts';
+import { KeyOnly, type StoredVersion } from './keys/stored-version.ts';
 import { Cost, mapInSlices, type Sliced, sortInSlices, unitsOfBytes, type WorkMeter } from './work-meter.ts';
 
 const NONE: readonly KeyValue[] = [];

@@ -3,8 +3,8 @@ import { decodeResponse } from '../../commands/responses.ts';
 import { CoreError } from '../../protocol/errors.ts';
 import type { PutResponse, RangeResponse } from '../../protocol/requests.ts';
 import { plainResponse, Reply } from './index.ts';
+import { StoredVersion } from './keys/stored-version.ts';
 import { Bench, bytes, get, put, show } from './machine.fixture.ts';
-import { StoredVersion } from './stored-version.ts';
 
 describe('a reply', () => {
   const answer = (): Reply => {

@@ -5,8 +5,8 @@ import { Kind } from '../../protocol/codec/kinds.ts';
 import { malformed } from '../../protocol/codec/malformed.ts';
 import { CoreError } from '../../protocol/errors.ts';
 import type { TxnOperationResponse } from '../../protocol/requests.ts';
+import { plainKeyValue } from './keys/stored-version.ts';
 import { decodeInSlices } from './large-responses.ts';
-import { plainKeyValue } from './stored-version.ts';
 import { type Sliced, WorkMeter } from './work-meter.ts';
 
 /** The overhead counted for each response stored in a session. */

@@ -3,8 +3,8 @@ import { crc32c } from '@quorate/patterns/integrity';
 import type { FrozenStore } from '@quorate/patterns/transactions';
 import type { CoreError } from '../../protocol/errors.ts';
 import { coreError } from '../../protocol/messages.ts';
-import type { KeySpace } from './key-space.ts';
-import type { StoredVersion } from './stored-version.ts';
+import type { KeySpace } from './keys/key-space.ts';
+import type { StoredVersion } from './keys/stored-version.ts';
 
 export interface StateHash {
   readonly hash: number;

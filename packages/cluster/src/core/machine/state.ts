@@ -14,10 +14,10 @@ import type {
   TxnRequest,
   TxnResponse,
 } from '../../protocol/requests.ts';
-import { KeySpace } from './key-space.ts';
-import { deleteLeaseKeys } from './lease-keys.ts';
-import { type Lease, ReplicatedLeases } from './replicated-leases.ts';
-import { ReplicatedUsers } from './replicated-users.ts';
+import { ReplicatedUsers } from './auth/replicated-users.ts';
+import { KeySpace } from './keys/key-space.ts';
+import { deleteLeaseKeys } from './leases/lease-keys.ts';
+import { type Lease, ReplicatedLeases } from './leases/replicated-leases.ts';
 import type { Reply } from './reply.ts';
 import { applyTxn } from './txn.ts';
 import { type Sliced, WorkMeter } from './work-meter.ts';

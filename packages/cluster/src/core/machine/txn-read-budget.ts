@@ -1,8 +1,8 @@
 import type { CoreError, Outcome } from '../../protocol/errors.ts';
 import { coreError } from '../../protocol/messages.ts';
 import type { RangeRequest, RangeResponse } from '../../protocol/requests.ts';
-import { ALL_KEYS } from './key-range.ts';
-import type { KeySpace } from './key-space.ts';
+import { ALL_KEYS } from './keys/key-range.ts';
+import type { KeySpace } from './keys/key-space.ts';
 import { encodedBytesInSlices } from './large-responses.ts';
 import { gathersAll, readRange } from './range.ts';
 import type { Sliced, WorkMeter } from './work-meter.ts';

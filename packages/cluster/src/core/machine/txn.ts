@@ -17,11 +17,11 @@ import type {
   TxnResponse,
 } from '../../protocol/requests.ts';
 import { TXN_OPERATIONS_MAX } from '../../protocol/validation.ts';
-import { ALL_KEYS, keyRange } from './key-range.ts';
-import type { KeySpace } from './key-space.ts';
+import { ALL_KEYS, keyRange } from './keys/key-range.ts';
+import type { KeySpace } from './keys/key-space.ts';
+import type { StoredVersion } from './keys/stored-version.ts';
+import type { ReplicatedLeases } from './leases/replicated-leases.ts';
 import { compareBytes } from './range.ts';
-import type { ReplicatedLeases } from './replicated-leases.ts';
-import type { StoredVersion } from './stored-version.ts';
 import { TXN_EXTRA_KEYS_MAX, TxnReadBudget } from './txn-read-budget.ts';
 import { Cost, type Sliced, unitsOfBytes, type WorkMeter } from './work-meter.ts';
 import { applyDelete, applyDeleteRange, applyPut, validatePutInTxn } from './writes.ts';

@@ -5,9 +5,9 @@ import { versionBefore } from '@quorate/patterns/transactions';
 import { errorText } from '../../protocol/messages.ts';
 import type { WatchEvent, WatchMessage, WatchRequest } from '../../protocol/requests.ts';
 import type { WatchHandle } from '../core.ts';
-import { keyRange } from './key-range.ts';
-import type { KeySpace } from './key-space.ts';
-import { plainKeyValue, type StoredVersion } from './stored-version.ts';
+import { keyRange } from './keys/key-range.ts';
+import type { KeySpace } from './keys/key-space.ts';
+import { plainKeyValue, type StoredVersion } from './keys/stored-version.ts';
 import { Cost, runToEnd, SLICE_UNITS, type Sliced, unitsOfBytes, WorkMeter } from './work-meter.ts';
 
 const PREV_KV = 1;

@@ -5,11 +5,11 @@ import type { KeyedPut } from '../../protocol/codec/key-requests.ts';
 import type { CoreError } from '../../protocol/errors.ts';
 import { coreError } from '../../protocol/messages.ts';
 import type { DeleteRangeRequest, DeleteRangeResponse, PutResponse } from '../../protocol/requests.ts';
-import { keyRange } from './key-range.ts';
-import type { KeySpace } from './key-space.ts';
-import type { ReplicatedLeases } from './replicated-leases.ts';
-import type { StoredVersion } from './stored-version.ts';
-import { type ByteSpan, spanOf } from './value-arena.ts';
+import { keyRange } from './keys/key-range.ts';
+import type { KeySpace } from './keys/key-space.ts';
+import type { StoredVersion } from './keys/stored-version.ts';
+import { type ByteSpan, spanOf } from './keys/value-arena.ts';
+import type { ReplicatedLeases } from './leases/replicated-leases.ts';
 import { Cost, type Sliced, unitsOfBytes, type WorkMeter } from './work-meter.ts';
 
 /** Validates a standalone put against the state. As in etcd, the lease is checked first. */

@@ -9,7 +9,7 @@ import type { LeaseStatus } from '../../protocol/statuses.ts';
 import type { Core, WholeNode } from '../core.ts';
 import { Cost, type Sliced, WorkMeter } from '../machine/work-meter.ts';
 import type { CoreBackend } from '../service/core-backend.ts';
-import { encodeLeaseStatus } from '../service/lease-status.ts';
+import { encodeLeaseStatus } from '../service/leader/lease-status.ts';
 import type { CheckedCore } from '../users/checked-core.ts';
 import type { Body, ResponseSink } from './response-sink.ts';
 import { checkResponseSize } from './response-size.ts';

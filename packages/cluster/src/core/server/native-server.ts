@@ -3,7 +3,7 @@ import type { Instant } from '@quorate/patterns/base';
 import type { ClientConnection, ClientHandler } from '../../transport/types.ts';
 import type { Audit } from '../audit.ts';
 import type { CoreBackend } from '../service/core-backend.ts';
-import { LeaderAbsence } from '../service/leader-absence.ts';
+import { LeaderAbsence } from '../service/leader/leader-absence.ts';
 import { ServedClient, type ServeKv } from './served-client.ts';
 import { WatchEncoder } from './watch-encoder.ts';
 

@@ -3,7 +3,7 @@ import { NodeId } from '@quorate/patterns/consensus/raft';
 import { expect, test } from 'vitest';
 import { coreError } from '../../protocol/messages.ts';
 import { ClusterClock } from './cluster-clock.ts';
-import type { Responder } from './leader-rpc.ts';
+import type { Responder } from './leader/leader-rpc.ts';
 
 /** A member whose wall clock reads `wallMs`, and whose requests go to `leader`. */
 function member(wallMs: number, leader?: Responder) {

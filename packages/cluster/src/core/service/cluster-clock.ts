@@ -1,7 +1,7 @@
 import type { Env } from '@quorate/env';
 import { ByteWriter, Instant } from '@quorate/patterns/base';
-import { LeaderRequest, type LeaderRpc } from './leader-rpc.ts';
-import type { LeaderView } from './leader-view.ts';
+import { LeaderRequest, type LeaderRpc } from './leader/leader-rpc.ts';
+import type { LeaderView } from './leader/leader-view.ts';
 
 /** A follower that uses the clock asks the leader again after this long, which bounds the drift. */
 const SYNC_EVERY_MS = 10_000;

@@ -1,7 +1,7 @@
 import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 import type { CoreMachine } from '../machine/index.ts';
-import type { LeaderView } from './leader-view.ts';
+import type { LeaderView } from './leader/leader-view.ts';
 
 /** How much history to keep. An absent or 0 value sets no limit; the quota always applies. */
 export interface HistoryLimits {

@@ -5,12 +5,12 @@ import type { RangeRequest, RangeResponse } from '../../protocol/requests.ts';
 import type { Core } from '../core.ts';
 import type { CoreMachine, Reply } from '../machine/index.ts';
 import type { UsersService } from '../users/users-service.ts';
-import type { CommonVersion } from './common-version.ts';
-import type { LeaderLeases } from './leader-leases.ts';
-import type { LeaderView } from './leader-view.ts';
-import type { ReadQueue } from './read-queue.ts';
+import type { LeaderLeases } from './leader/leader-leases.ts';
+import type { LeaderView } from './leader/leader-view.ts';
+import type { CommonVersion } from './membership/common-version.ts';
+import type { ReadQueue } from './reads/read-queue.ts';
 import type { SlicedJobs } from './sliced-jobs.ts';
-import type { WriteQueue } from './write-queue.ts';
+import type { WriteQueue } from './writes/write-queue.ts';
 
 /** The parts of the core that the native server uses directly, to avoid a promise per request. */
 export interface CoreBackend {

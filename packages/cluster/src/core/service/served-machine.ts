@@ -1,7 +1,7 @@
 import type { Tasks } from '@quorate/env';
 import type { Proposal, StateMachine } from '../../raft/types.ts';
 import { CoreMachine } from '../machine/index.ts';
-import type { LeaseListener } from '../machine/replicated-leases.ts';
+import type { LeaseListener } from '../machine/leases/replicated-leases.ts';
 
 /** Connects the state machine to its Raft group, and runs its background work and listeners on this node. */
 export class ServedMachine implements StateMachine {

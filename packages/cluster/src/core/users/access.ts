@@ -3,7 +3,7 @@ import type { CoreError } from '../../protocol/errors.ts';
 import { coreError } from '../../protocol/messages.ts';
 import type { RangeRequest } from '../../protocol/requests.ts';
 import { type Caller, type Principal, ROOT } from '../../protocol/users.ts';
-import type { ReplicatedUsers } from '../machine/replicated-users.ts';
+import type { ReplicatedUsers } from '../machine/auth/replicated-users.ts';
 
 const PENDING = 'this member cannot check permissions until it has caught up with the leader';
 

@@ -2,7 +2,7 @@ import { encodeBatch, encodeCommand } from '../../commands/encoding.ts';
 import type { UserAction } from '../../protocol/users.ts';
 import type { Proposal, RaftGroup } from '../../raft/types.ts';
 import type { CoreMachine } from '../machine/index.ts';
-import type { LeaderView } from '../service/leader-view.ts';
+import type { LeaderView } from '../service/leader/leader-view.ts';
 import { asCluster } from './access.ts';
 import type { Passwords } from './passwords.ts';
 import type { UncheckedCore } from './unchecked-core.ts';

@@ -1,7 +1,7 @@
 import type { CoreError } from '../../protocol/errors.ts';
 import { coreError } from '../../protocol/messages.ts';
 import type { Caller } from '../../protocol/users.ts';
-import type { ReplicatedUsers } from '../machine/replicated-users.ts';
+import type { ReplicatedUsers } from '../machine/auth/replicated-users.ts';
 import type { Passwords } from './passwords.ts';
 
 /** How long a token is valid after it is issued, and on each member after its last use there. It matches etcd. */

@@ -16,8 +16,8 @@ import {
   type UsersResponse,
 } from '../../protocol/users.ts';
 import type { Core } from '../core.ts';
+import type { User } from '../machine/auth/replicated-users.ts';
 import type { CoreMachine } from '../machine/index.ts';
-import type { User } from '../machine/replicated-users.ts';
 import { Access, asCluster } from './access.ts';
 import { CheckedCore } from './checked-core.ts';
 import { LoginThrottle } from './login-throttle.ts';

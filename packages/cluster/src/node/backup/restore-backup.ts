@@ -1,13 +1,13 @@
 import type { Env } from '@quorate/env';
 import { foundingSnapshot } from '../../core/machine/index.ts';
 import { restoreStores } from '../../leaderless/backup.ts';
-import { FOUNDING_INDEX } from '../../raft/offline.ts';
+import { FOUNDING_INDEX } from '../../raft/persistence/offline.ts';
 import { foundedRecord } from '../../ranges/founding-record.ts';
 import { foundingOf, foundRanges, type RangesPlan } from '../../ranges/offline/found-ranges.ts';
 import { type RangesConfig, settingsOf } from '../../ranges/settings.ts';
 import { CRDT_DIRECTORY, checkFounding } from '../config.ts';
-import { founder } from '../identity.ts';
-import { expectEmpty, foundWith, type RestoreConfig, type Restored } from '../restore.ts';
+import { founder } from '../membership/identity.ts';
+import { expectEmpty, foundWith, type RestoreConfig, type Restored } from '../recovery/restore.ts';
 import { BackupReader, type BackupSummary } from './backup-format.ts';
 
 /** Options of {@link restoreBackup}. */

@@ -6,7 +6,7 @@
  */
 import type { Env } from '@quorate/env';
 import type { NodeId, SnapshotMark } from '@quorate/patterns/consensus/raft';
-import { beginLog, FOUNDING_INDEX, writeFoundingSnapshot } from '../../raft/offline.ts';
+import { beginLog, FOUNDING_INDEX, writeFoundingSnapshot } from '../../raft/persistence/offline.ts';
 import { makeDurableDirectory } from '../../storage/durable-directory.ts';
 import { GroupId, type LogOwner, NEW_DISK, openSnapshotStore } from '../../storage/index.ts';
 import { DirectoryMachine } from '../directory/directory-machine.ts';

@@ -1,6 +1,6 @@
 /** Reads the replicas in a stopped member's `ranges` directory. */
 import type { Env } from '@quorate/env';
-import { replayGroup } from '../../raft/offline.ts';
+import { replayGroup } from '../../raft/persistence/offline.ts';
 import { GroupId, type LogOwner, openLogStore, openSnapshotStore, StorageError } from '../../storage/index.ts';
 import { DirectoryMachine } from '../directory/directory-machine.ts';
 import { EngineSpace, type RangeEngine } from '../machine/engine.ts';

@@ -5,7 +5,7 @@
 import type { ConnectionOptions } from 'node:tls';
 import { EngineError, type EngineErrorReason, invalid, truncate } from '../../runtime/errors/engine-error.ts';
 import { Endpoints, type HttpRequest, type HttpResponse } from '../net/endpoints.ts';
-import { reasonOfHttpRefusal } from '../support/server-refusals.ts';
+import { reasonOfHttpRefusal } from '../support/drivers/server-refusals.ts';
 
 /** A key in a response. Indexes come from one counter for the whole store. */
 export interface ConsulKey {

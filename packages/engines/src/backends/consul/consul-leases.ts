@@ -9,7 +9,7 @@
 import type { AcquireRequest, AcquireResult, HeldLease, LeaseStore } from '../../ports/backend.ts';
 import { type EngineEnv, sleepUnlessAborted } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { RENEWAL_TIMEOUT_FRACTION } from '../support/renewal-timeout.ts';
+import { RENEWAL_TIMEOUT_FRACTION } from '../support/leases/renewal-timeout.ts';
 import { type ConsulClient, type ConsulKey, WAIT_MAX_MS } from './client.ts';
 
 /** Each blocking query uses a connection. Further waiters poll. */

@@ -2,7 +2,7 @@
 import type { ConnectionOptions } from 'node:tls';
 import { EngineError, truncate } from '../../runtime/errors/engine-error.ts';
 import { Endpoints, type HttpRequest, type HttpResponse } from '../net/endpoints.ts';
-import { reasonInServerText, reasonOfHttpRefusal } from '../support/server-refusals.ts';
+import { reasonInServerText, reasonOfHttpRefusal } from '../support/drivers/server-refusals.ts';
 
 /** The name and password of an etcd user. */
 export interface EtcdCredentials {

@@ -8,7 +8,7 @@ import { queuePosition, type RevisionEntry } from '@quorate/patterns/leases';
 import { LruMap } from '@quorate/patterns/resilience';
 import type { AcquireRequest, AcquireResult, Fence, HeldLease, LeaseStore } from '../../ports/backend.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { RENEWAL_TIMEOUT_FRACTION } from '../support/renewal-timeout.ts';
+import { RENEWAL_TIMEOUT_FRACTION } from '../support/leases/renewal-timeout.ts';
 import { type Keyspace, type KeyValue, NOTHING, one, type Range } from './keyspace.ts';
 
 /** A queue entry is renewed as often as a held lease. */

@@ -8,7 +8,7 @@ import {
   type JobTable,
   type JobValues,
 } from '../queue-model/job-table.ts';
-import type { KeyRange } from '../support/job-index.ts';
+import type { KeyRange } from '../support/queues/job-index.ts';
 import { SortedIndex } from './sorted-index.ts';
 
 interface Row {

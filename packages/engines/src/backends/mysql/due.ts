@@ -1,7 +1,7 @@
 /** Answers `Backend.due` with one statement. Each lookup reads the first entry of an index range, and locks nothing. */
 import type { DueAnswer, DueQuery } from '../../ports/due-work.ts';
 import { answerDue, type DueParts, type DueRow } from '../support/due-answers.ts';
-import type { JobStage } from '../support/queue-stages.ts';
+import type { JobStage } from '../support/queues/queue-stages.ts';
 import type { Query, Row } from './client.ts';
 import { ALL, BY_KEY, bytes, microseconds, NOW, prefixed, rangeOf, SELECT_BY_KEYS } from './expressions.ts';
 import { type Previews, previewColumns } from './queues/previews.ts';

@@ -2,7 +2,7 @@
 import { EngineError, type EngineErrorReason, messageOf } from '../../runtime/errors/engine-error.ts';
 import { certificateFault } from '../net/certificates.ts';
 import { missingColumn, missingTable } from '../sql/migrations.ts';
-import { reasonInServerText } from '../support/server-refusals.ts';
+import { reasonInServerText } from '../support/drivers/server-refusals.ts';
 
 /** The server's error number, from the driver's error or from its translation. */
 const errnoOf = (error: unknown): unknown => Object(error instanceof EngineError ? error.cause : error).errno;

@@ -5,7 +5,7 @@ import { Warnings } from '../../runtime/warnings.ts';
 import { ORM_ADVICE, rejectingQueryFor } from '../sql/foreign-clients.ts';
 import { has } from '../sql/pool.ts';
 import type { Route } from '../sql/reserved-connection.ts';
-import { lacksField } from '../support/driver-versions.ts';
+import { lacksField } from '../support/drivers/driver-versions.ts';
 import { watchCancels } from './driver/cancelled-waits.ts';
 import { OpenTransactions } from './driver/open-transactions.ts';
 import { isPglite, isPgliteDatabase, sendToPglite } from './driver/pglite.ts';

@@ -6,7 +6,7 @@
 import { EngineError, type EngineErrorReason, invalid, messageOf } from '../../runtime/errors/engine-error.ts';
 import { certificateFault } from '../net/certificates.ts';
 import { missingColumn, missingTable } from '../sql/migrations.ts';
-import { reasonInServerText } from '../support/server-refusals.ts';
+import { reasonInServerText } from '../support/drivers/server-refusals.ts';
 
 const driverErrorOf = (error: unknown): unknown => (error instanceof EngineError ? error.cause : error);
 

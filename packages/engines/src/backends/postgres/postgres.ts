@@ -22,8 +22,8 @@ import { Warnings } from '../../runtime/warnings.ts';
 import { LeaseConnection } from '../sql/lease-connection.ts';
 import { has, hasOnlyOne, metered } from '../sql/pool.ts';
 import { PlaceCheck } from '../sql/transaction-place.ts';
-import { routeWarnings } from '../support/client-warnings.ts';
-import { listenForErrors } from '../support/error-listener.ts';
+import { routeWarnings } from '../support/drivers/client-warnings.ts';
+import { listenForErrors } from '../support/drivers/error-listener.ts';
 import { checkBeforeFirstUse } from '../support/newer-format.ts';
 import { PostgresActors } from './actors.ts';
 import {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
 import { sleep } from '../../runtime/async/time.ts';
-import { ReleaseSubscription } from '../support/release-subscription.ts';
+import { ReleaseSubscription } from '../support/leases/release-subscription.ts';
 import { tablesIn } from './schema.ts';
 import { type WakeupOptions, Wakeups } from './wakeups.ts';
 

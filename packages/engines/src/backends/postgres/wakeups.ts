@@ -13,7 +13,7 @@ import { isTransient } from '../../runtime/errors/classify.ts';
 import { randomId } from '../../runtime/random-id.ts';
 import type { LeaseConnection } from '../sql/lease-connection.ts';
 import { ChannelProof, ECHO, ECHO_MS } from '../support/channel-proof.ts';
-import { ENDINGS_MAX_LENGTH, joinedEndings } from '../support/ending-lines.ts';
+import { ENDINGS_MAX_LENGTH, joinedEndings } from '../support/queues/ending-lines.ts';
 import type { PostgresClient, Query, Row } from './client.ts';
 import { ASYNC_COMMIT } from './expressions.ts';
 import type { Listener } from './leases/subscriber.ts';

@@ -1,7 +1,7 @@
 /** Checks the new jobs of an `add` against the existing jobs that have the same chosen ids. */
 import type { NewQueueJob } from '../../ports/queue-store.ts';
 import { type UsedIds, UsedIdsError, usedIdsAmong } from '../../ports/used-ids.ts';
-import { jobStopping } from '../support/queue-limits.ts';
+import { jobStopping } from '../support/queues/queue-limits.ts';
 import type { Job } from './job.ts';
 import { isStopping } from './transitions.ts';
 

@@ -1,6 +1,6 @@
 /** The rules of the index of jobs. See `JobIndex`. */
 import type { JobIndexSearch, JobPhase, UnindexedJob } from '../../ports/job-index.ts';
-import { endingIn, isCancelled, keyRangeOf, positionIn, termsText } from '../support/job-index.ts';
+import { endingIn, isCancelled, keyRangeOf, positionIn, termsText } from '../support/queues/job-index.ts';
 import type { Job } from './job.ts';
 import type { QueueModel } from './queue-model.ts';
 

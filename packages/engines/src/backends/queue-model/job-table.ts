@@ -1,7 +1,7 @@
 /** The storage that {@link QueueModel} runs on. It knows no rule of the queue. */
 import type { JournalRead } from '../../ports/journal-store.ts';
-import type { KeyRange } from '../support/job-index.ts';
-import { hasEnded } from '../support/queue-stages.ts';
+import type { KeyRange } from '../support/queues/job-index.ts';
+import { hasEnded } from '../support/queues/queue-stages.ts';
 import { claimOrder, isIdle, type Job, lineOrder, timeKey } from './job.ts';
 
 export type JobList = JournalRead['list'];

@@ -1,8 +1,8 @@
 /** The record of a job in the queue model. Stores keep it as JSON, so a field can be added, but not changed. */
 import type { JobIndexEntry } from '../../ports/job-index.ts';
 import { PRIORITY_MAX, type StoredQueueJob } from '../../ports/queue-store.ts';
-import { entryOf, type JobEnding, keysOf, phaseOf } from '../support/job-index.ts';
-import { isFinished, type JobStage, publicState } from '../support/queue-stages.ts';
+import { entryOf, type JobEnding, keysOf, phaseOf } from '../support/queues/job-index.ts';
+import { isFinished, type JobStage, publicState } from '../support/queues/queue-stages.ts';
 
 /**
  * A job's record, without its payload and result, which are stored separately. The positions `seq` and `place` are

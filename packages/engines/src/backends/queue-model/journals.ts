@@ -9,8 +9,8 @@ import type {
   JournalWrite,
   OutputWrite,
 } from '../../ports/journal-store.ts';
-import { type InboxState, inboxResultOf, isStored } from '../support/inbox-results.ts';
-import { pageOf } from '../support/journal-pages.ts';
+import { type InboxState, inboxResultOf, isStored } from '../support/queues/inbox-results.ts';
+import { pageOf } from '../support/queues/journal-pages.ts';
 import type { Job } from './job.ts';
 import { rangeOf, turnPrefix } from './job-table.ts';
 import type { QueueModel } from './queue-model.ts';

@@ -22,9 +22,9 @@ import type {
   QueueRetention,
   QueueSettlement,
 } from '../../ports/queue-store.ts';
-import { listsOf } from '../support/claimed-lists.ts';
-import { CLAIM_MAX, MAINTAIN_MAX } from '../support/queue-limits.ts';
-import { ENDED_STATES, hasEnded, isFinished, retentionOf } from '../support/queue-stages.ts';
+import { listsOf } from '../support/queues/claimed-lists.ts';
+import { CLAIM_MAX, MAINTAIN_MAX } from '../support/queues/queue-limits.ts';
+import { ENDED_STATES, hasEnded, isFinished, retentionOf } from '../support/queues/queue-stages.ts';
 import { admit, idsToAdmit } from './admission.ts';
 import { isMet } from './condition.ts';
 import { hex, type Job } from './job.ts';

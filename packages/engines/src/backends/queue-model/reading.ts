@@ -1,8 +1,14 @@
 /** The queries of the queue model. They change nothing. */
 import type { DueQuery } from '../../ports/due-work.ts';
 import type { FinishRange, KeyedJobs, QueueCounts, QueueJobState, StoredQueueJob } from '../../ports/queue-store.ts';
-import { CLAIM_MAX_BYTES, checkCursor, invalidCursor } from '../support/queue-limits.ts';
-import { ENDED_STATES, isFinished, type JobStage, retentionOf, WAITING_STAGES } from '../support/queue-stages.ts';
+import { CLAIM_MAX_BYTES, checkCursor, invalidCursor } from '../support/queues/queue-limits.ts';
+import {
+  ENDED_STATES,
+  isFinished,
+  type JobStage,
+  retentionOf,
+  WAITING_STAGES,
+} from '../support/queues/queue-stages.ts';
 import { beyondRank, byUrgency, exceeds, type Job, storedOf, timeKey, versionSpans, weightOf } from './job.ts';
 import {
   deadPrefix,

@@ -11,8 +11,8 @@ import {
   SUSPECT_CRASHES,
 } from '../../ports/queue-store.ts';
 import type { EveryField } from '../support/every-field.ts';
-import { endingOf, termsText } from '../support/job-index.ts';
-import { hasEnded, isFinished } from '../support/queue-stages.ts';
+import { endingOf, termsText } from '../support/queues/job-index.ts';
+import { hasEnded, isFinished } from '../support/queues/queue-stages.ts';
 import type { Job } from './job.ts';
 
 /** When a change happens: the time, and the position that puts a job behind all others. */

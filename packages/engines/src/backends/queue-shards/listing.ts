@@ -6,7 +6,7 @@ import type {
   QueueStore,
   StoredQueueJob,
 } from '../../ports/queue-store.ts';
-import { CLAIM_MAX_BYTES, invalidCursor } from '../support/queue-limits.ts';
+import { CLAIM_MAX_BYTES, invalidCursor } from '../support/queues/queue-limits.ts';
 import type { ShardSet } from './shard-set.ts';
 import type { FinishedPosition } from './shard-store.ts';
 

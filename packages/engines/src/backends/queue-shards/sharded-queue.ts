@@ -1,8 +1,8 @@
 /** The queue port for one queue with shards. Each method passes the call on to the shards that it concerns. */
 import type { JournalPage, JournalRead } from '../../ports/journal-store.ts';
 import type { QueueCounts, QueueJobState, QueueRetention, QueueStore } from '../../ports/queue-store.ts';
-import { MAINTAIN_MAX } from '../support/queue-limits.ts';
-import { isFinished } from '../support/queue-stages.ts';
+import { MAINTAIN_MAX } from '../support/queues/queue-limits.ts';
+import { isFinished } from '../support/queues/queue-stages.ts';
 import { ShardedAdd } from './adding.ts';
 import { ShardedClaims } from './claims.ts';
 import { deleteUnusedForwards, locate, type Missing } from './forwards.ts';

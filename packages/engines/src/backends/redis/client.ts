@@ -11,8 +11,8 @@ import {
   messageOf,
   shown,
 } from '../../runtime/errors/engine-error.ts';
-import { tooOld } from '../support/driver-versions.ts';
-import { reasonInServerText } from '../support/server-refusals.ts';
+import { tooOld } from '../support/drivers/driver-versions.ts';
+import { reasonInServerText } from '../support/drivers/server-refusals.ts';
 import { ConnectionFaults } from './connection-faults.ts';
 import { type Database, NO_DATABASE, selecting } from './database.ts';
 import { orderedScriptOf, type Script, scriptOf } from './script.ts';

@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { lacksField } from '../support/driver-versions.ts';
+import { lacksField } from '../support/drivers/driver-versions.ts';
 import { luaOf } from './script.ts';
 
 interface Client {

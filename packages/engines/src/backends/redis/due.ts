@@ -13,7 +13,7 @@ import { isOutage } from '../../runtime/errors/classify.ts';
 import { shardNamed } from '../queue-shards/shard-store.ts';
 import { ECHO } from '../support/channel-proof.ts';
 import { answerDue, type DueParts, type DueRow } from '../support/due-answers.ts';
-import { ENDED_STATES, retentionOf } from '../support/queue-stages.ts';
+import { ENDED_STATES, retentionOf } from '../support/queues/queue-stages.ts';
 import type { Run } from './client.ts';
 import type { Keys } from './keys.ts';
 import { WHO } from './one-server.ts';

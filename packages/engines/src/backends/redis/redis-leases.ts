@@ -3,8 +3,8 @@
 import { readFileSync } from 'node:fs';
 import { allHeld } from '../../ports/all-held.ts';
 import type { AcquireRequest, AcquireResult, HeldLease, LeaseStore } from '../../ports/backend.ts';
-import { Awaited } from '../support/contended-leases.ts';
-import { type ReleaseSubscription, TURN_MISSED_MS, TURN_MS } from '../support/release-subscription.ts';
+import { Awaited } from '../support/leases/contended-leases.ts';
+import { type ReleaseSubscription, TURN_MISSED_MS, TURN_MS } from '../support/leases/release-subscription.ts';
 import type { RunFor } from './client.ts';
 import type { Keys } from './keys.ts';
 import { scriptOf } from './script.ts';

@@ -25,8 +25,8 @@ import { checkCalls, checkKnown, type Names } from '../../runtime/validation/arg
 import { Values } from '../../runtime/values/values.ts';
 import { Warnings } from '../../runtime/warnings.ts';
 import { ShardRouter } from '../queue-shards/shard-router.ts';
-import { routeWarnings } from '../support/client-warnings.ts';
-import { listenForErrors } from '../support/error-listener.ts';
+import { routeWarnings } from '../support/drivers/client-warnings.ts';
+import { listenForErrors } from '../support/drivers/error-listener.ts';
 import { checkClient, epochOf, isCluster, type RedisClient, type Run, runOf } from './client.ts';
 import { Database } from './database.ts';
 import { RedisDue } from './due.ts';

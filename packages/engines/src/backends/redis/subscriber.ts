@@ -3,8 +3,8 @@
 import { type EventEmitter, errorMonitor } from 'node:events';
 import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { stateOf } from '../../runtime/process/shared-state.ts';
-import { warningsAbout } from '../support/client-warnings.ts';
-import { ReleaseSubscription, type Subscribe } from '../support/release-subscription.ts';
+import { warningsAbout } from '../support/drivers/client-warnings.ts';
+import { ReleaseSubscription, type Subscribe } from '../support/leases/release-subscription.ts';
 import { refuseOutdated } from './client.ts';
 import { ConnectionFaults } from './connection-faults.ts';
 

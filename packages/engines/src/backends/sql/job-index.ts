@@ -6,7 +6,7 @@
  */
 import type { JobIndexSearch } from '../../ports/job-index.ts';
 import { fingerprintOf } from '../../runtime/fingerprint.ts';
-import { type KeyRange, keyRangeOf } from '../support/job-index.ts';
+import { type KeyRange, keyRangeOf } from '../support/queues/job-index.ts';
 
 /** Far in the future, and within the range of a timestamp. */
 const TIME_MAX_MS = 2 ** 47;

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { claimOf } from '../../conformance/request-claim.ts';
+import { claimOf } from '../../conformance/coordination/request-claim.ts';
 import { Coordinator } from '../../coordinator.ts';
 import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
 import type { MemoryBackend } from '../memory/index.ts';

@@ -1,5 +1,5 @@
 import type { EngineEnv } from '../../runtime/async/time.ts';
-import type { ReleaseSubscription } from './release-subscription.ts';
+import type { ReleaseSubscription } from './leases/release-subscription.ts';
 
 /** A process sends a message to its own channel at about this interval. */
 export const ECHO_MS = 30_000;

@@ -1,7 +1,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
 import { memory } from '../../backends/memory/index.ts';
-import { claimOf } from '../../conformance/request-claim.ts';
+import { claimOf } from '../../conformance/coordination/request-claim.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { Claim } from './claims.ts';

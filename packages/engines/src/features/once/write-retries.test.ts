@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { claimOf } from '../../conformance/request-claim.ts';
+import { claimOf } from '../../conformance/coordination/request-claim.ts';
 import { Coordinator } from '../../coordinator.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';

@@ -4,7 +4,7 @@
  */
 import { fingerprintOf } from '../../runtime/fingerprint.ts';
 import { NAME_MAX_BYTES } from '../../runtime/validation/arguments.ts';
-import type { OutcomeHandler } from '../queue/attempt.ts';
+import type { OutcomeHandler } from '../queue/worker/attempt.ts';
 
 const HASH_MARK = '#';
 

@@ -15,7 +15,7 @@ import { boundary, checked } from '../../runtime/validation/arguments.ts';
 import { type Companion, Companions } from '../queue-jobs/companion-queues.ts';
 import { queueStoreOf } from '../queue-jobs/store.ts';
 import { type QueueEmptyOptions, type QueueWorkOptions, workSettings } from './options.ts';
-import { type QueueWorker, Worker } from './worker.ts';
+import { type QueueWorker, Worker } from './worker/worker.ts';
 
 /**
  * How often a companion without a worker is checked for jobs. A shorter interval would keep the shared poller

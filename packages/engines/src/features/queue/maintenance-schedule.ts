@@ -1,8 +1,8 @@
 /** Decides when a worker calls the store's `maintain`, which promotes due jobs and deletes old finished ones. */
 import type { WakeableWait } from '@quorate/env/async';
 import type { Instant } from '@quorate/patterns/base';
-import type { WorkerConfig } from './attempt.ts';
-import type { Retention } from './retention.ts';
+import type { Retention } from './management/retention.ts';
+import type { WorkerConfig } from './worker/attempt.ts';
 
 /** Old finished jobs are deleted at this interval. */
 const CLEANUP_MS = 10_000;

@@ -19,15 +19,12 @@ import { Schedules } from '../schedule/schedules.ts';
 import { statsOf } from '../stats/stats.ts';
 import type { Stats, StatsOptions } from '../stats/types.ts';
 import type { StreamConsumer } from '../stream/consuming/stream-consumer.ts';
-import type { OutcomeHandler } from './attempt.ts';
-import { BulkChange, type BulkTarget, FINISHED, QUEUED } from './bulk.ts';
-import { deleteJob } from './delete-job.ts';
-import { Intake } from './intake.ts';
 import { infoOf, type QueueBatchHandler, type QueueHandler, type QueueJobInfo } from './job.ts';
-import { JobAdder } from './job-adder.ts';
-import { jobTargetOf, type QueueTriggerAction } from './job-trigger.ts';
-import { selectionOf } from './keyed-jobs.ts';
-import { listJobs } from './listing.ts';
+import { BulkChange, type BulkTarget, FINISHED, QUEUED } from './management/bulk.ts';
+import { deleteJob } from './management/delete-job.ts';
+import { selectionOf } from './management/keyed-jobs.ts';
+import { listJobs } from './management/listing.ts';
+import { storeKeepMs } from './management/retention.ts';
 import {
   batchSettings,
   checkState,
@@ -49,14 +46,17 @@ import {
   type WorkSettings,
   workSettings,
 } from './options.ts';
-import { companionsOf, scheduleTargetOf } from './own-companions.ts';
-import { Producer } from './producer.ts';
+import { Intake } from './producer/intake.ts';
+import { JobAdder } from './producer/job-adder.ts';
+import { jobTargetOf, type QueueTriggerAction } from './producer/job-trigger.ts';
+import { Producer } from './producer/producer.ts';
+import { type StreamReference, startTrigger, type TriggerFunction, type TriggerOptions } from './producer/triggers.ts';
 import { Results } from './results.ts';
-import { storeKeepMs } from './retention.ts';
-import { startWorker, type WorkerDefinition } from './start-worker.ts';
-import { type StreamReference, startTrigger, type TriggerFunction, type TriggerOptions } from './triggers.ts';
-import type { QueueWorker } from './worker.ts';
-import { listWorkers, type QueueWorkerInfo } from './worker-directory.ts';
+import type { OutcomeHandler } from './worker/attempt.ts';
+import { companionsOf, scheduleTargetOf } from './worker/own-companions.ts';
+import { startWorker, type WorkerDefinition } from './worker/start-worker.ts';
+import type { QueueWorker } from './worker/worker.ts';
+import { listWorkers, type QueueWorkerInfo } from './worker/worker-directory.ts';
 
 /**
  * A distributed job queue. Any process can add jobs, and each job runs on one worker at a time, at least once. `D` is

@@ -6,8 +6,8 @@ import { inSteps } from '../../runtime/validation/in-steps.ts';
 import { JOB_OPTIONS } from '../queue-jobs/job-options.ts';
 import { SCHEDULES } from '../schedule/signatures.ts';
 import { STATS_OPTIONS } from '../stats/stats.ts';
+import { TRIGGER_OPTIONS } from './producer/triggers.ts';
 import { Queue } from './queue.ts';
-import { TRIGGER_OPTIONS } from './triggers.ts';
 
 const BULK = { onProgress: true, signal: true } as const;
 const DELAY = { delayMs: true, runAt: true } as const;

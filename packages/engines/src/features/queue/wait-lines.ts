@@ -15,9 +15,9 @@ import { Companions } from '../queue-jobs/companion-queues.ts';
 import { storedIdOf } from '../queue-jobs/job-ids.ts';
 import { newJob } from '../queue-jobs/new-jobs.ts';
 import { queueStoreOf } from '../queue-jobs/store.ts';
-import { type HeldJob, RELEASE } from './attempt.ts';
 import { type CompanionOptions, Standby } from './companions.ts';
-import { UNFINISHED } from './keyed-jobs.ts';
+import { UNFINISHED } from './management/keyed-jobs.ts';
+import { type HeldJob, RELEASE } from './worker/attempt.ts';
 
 export interface Line<Stage> {
   /** Identifies this line among those that a waiter passes in order. A waiter is in at most one line of each stage. */

@@ -18,7 +18,7 @@ import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
 import { clampDuration } from '../../runtime/validation/arguments.ts';
 import { type ChosenTime, chooseTime } from '../calendar/missed.ts';
-import type { HeldJob } from '../queue/attempt.ts';
+import type { HeldJob } from '../queue/worker/attempt.ts';
 import { type Companion, companionQueueOf } from '../queue-jobs/companion-queues.ts';
 import { storedIdOf } from '../queue-jobs/job-ids.ts';
 import { type JobOptionsFor, jobOptionsFor } from '../queue-jobs/job-options.ts';

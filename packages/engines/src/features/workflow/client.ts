@@ -1,12 +1,17 @@
 import type { Context } from '../../runtime/context.ts';
-import { type StreamReference, startTrigger, type TriggerFunction, type TriggerOptions } from '../queue/triggers.ts';
+import {
+  type StreamReference,
+  startTrigger,
+  type TriggerFunction,
+  type TriggerOptions,
+} from '../queue/producer/triggers.ts';
 import type { StreamConsumer } from '../stream/consuming/stream-consumer.ts';
-import { ANY_VERSION } from './any-version.ts';
 import { checkSchemas, type WorkflowSchemas } from './contract.ts';
 import type { WorkflowTriggerAction } from './events/trigger.ts';
 import type { WorkflowClientOptions, WorkflowStartOptions } from './options.ts';
 import { WorkflowRuns } from './runs.ts';
 import type { WorkflowSignals } from './schemas.ts';
+import { ANY_VERSION } from './versions/any-version.ts';
 import { Workflow } from './workflow.ts';
 
 /** Starts and controls the runs of a workflow without its code. Get it from `shared.workflow(contract)`. */

@@ -4,13 +4,13 @@
  */
 import { IntakeAheadError } from '../../ports/queue-intake.ts';
 import type { NewQueueJob, StoredQueueJob } from '../../ports/queue-store.ts';
-import { UNFINISHED } from '../queue/keyed-jobs.ts';
+import { UNFINISHED } from '../queue/management/keyed-jobs.ts';
 import { type QueueSchema, validated } from '../queue-jobs/schema.ts';
-import { startAnyVersion } from './any-version.ts';
 import { REQUESTED_AT } from './storage/format.ts';
 import type { Start } from './storage/run-starts.ts';
 import type { RunStore } from './storage/run-store.ts';
 import type { RelayedStart } from './storage/signal-relay.ts';
+import { startAnyVersion } from './versions/any-version.ts';
 
 /**
  * How many of a run's jobs in the signal queue are searched for a start request. Few are enough, because only signals

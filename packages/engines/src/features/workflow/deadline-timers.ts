@@ -4,7 +4,7 @@
  */
 import { reasonOf } from '@quorate/patterns/base';
 import type { QueueOutcome } from '../../ports/queue-store.ts';
-import type { HeldJob } from '../queue/attempt.ts';
+import type { HeldJob } from '../queue/worker/attempt.ts';
 import type { Companion } from '../queue-jobs/companion-queues.ts';
 import { deadlineError } from './deadline.ts';
 import { deadlineQueueOf, type Timer } from './storage/deadline-jobs.ts';

@@ -1,9 +1,9 @@
 /** Failures that users of other workflow engines have reported, restated for Quorate. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, test, vi } from 'vitest';
-import { defineRecorded } from './recorded.fixture.ts';
-import type { WorkflowHistory } from './replay.ts';
 import type { WorkflowScope } from './scope.ts';
+import { defineRecorded } from './versions/recorded.fixture.ts';
+import type { WorkflowHistory } from './versions/replay.ts';
 import { DAY, permanent, simulated, untilAborted } from './workflow.fixture.ts';
 
 describe('recovery', () => {
@@ -68,10 +68,10 @@ describe('recovery', () => {
       expect([await orders.result('1'), (await orders.history('1')).journal.length]).toEqual([1, 1]);
     }));
 
-  test.each(readdirSync(new URL('testdata', import.meta.url)))('the journals of %s still replay', (file) =>
+  test.each(readdirSync(new URL('versions/testdata', import.meta.url)))('the journals of %s still replay', (file) =>
     simulated(async ({ shared }) => {
       const histories: WorkflowHistory[] = JSON.parse(
-        readFileSync(new URL(`testdata/${file}`, import.meta.url), 'utf8'),
+        readFileSync(new URL(`versions/testdata/${file}`, import.meta.url), 'utf8'),
       );
       const ends = new Map<string, unknown>();
       const { orders } = defineRecorded(shared, (id, end) => ends.set(id, end));

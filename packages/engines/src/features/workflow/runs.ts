@@ -6,15 +6,19 @@ import { errorFromDetails } from '../../runtime/errors/error-details.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { checkAbove, checkInteger, checkName } from '../../runtime/validation/arguments.ts';
 import type { Reading } from '../../runtime/values/values.ts';
+import type { Seen } from '../queue/management/seen-jobs.ts';
 import type { QueueListOptions, QueueResultOptions } from '../queue/options.ts';
-import type { Seen } from '../queue/seen-jobs.ts';
 import { Schedules } from '../schedule/schedules.ts';
 import { partOf, statsOf } from '../stats/stats.ts';
 import type { Stats, WorkflowStatsOptions } from '../stats/types.ts';
-import { startAnyVersion } from './any-version.ts';
 import { committedRun } from './committed-starts.ts';
 import { scheduleTargetOf } from './companions.ts';
 import { type CheckedSchemas, checkWorkflowName } from './contract.ts';
+import { applyProposal, proposalFor } from './control/redrive.ts';
+import type { WorkflowRedrivePlan } from './control/redrive-plan.ts';
+import { Request, type RequestTarget } from './control/requests.ts';
+import { SignalSender } from './control/signal-sender.ts';
+import { terminate } from './control/terminate.ts';
 import { cancelRuns, redriveRuns, type WorkflowRedriveAllOptions } from './finding/bulk.ts';
 import { BulkRunStore } from './finding/bulk-store.ts';
 import { deleteRuns } from './finding/deletion.ts';
@@ -29,12 +33,8 @@ import {
 } from './finding/filter.ts';
 import { countRuns, findPage } from './finding/queries.ts';
 import { checkTags } from './finding/terms.ts';
-import { MissingVersions } from './missing-versions.ts';
 import type { Definition, WorkflowRedriveOptions, WorkflowRequestOptions, WorkflowSignalOptions } from './options.ts';
 import { readOutput, type WorkflowChunk, type WorkflowOutputOptions } from './output/reader.ts';
-import { applyProposal, proposalFor } from './redrive.ts';
-import type { WorkflowRedrivePlan } from './redrive-plan.ts';
-import { Request, type RequestTarget } from './requests.ts';
 import {
   abridged,
   JOB_STATES,
@@ -53,13 +53,13 @@ import type {
   WorkflowSignalInput,
   WorkflowSignals,
 } from './schemas.ts';
-import { SignalSender } from './signal-sender.ts';
 import { cancelMessage, jobIdOf } from './storage/format.ts';
 import type { PostResult } from './storage/inbox-writer.ts';
 import { rejectionsOf } from './storage/replies.ts';
 import { RunStore, RunStores } from './storage/run-store.ts';
 import { READ_MAX_LENGTH, snapshotOf } from './storage/snapshot.ts';
-import { terminate } from './terminate.ts';
+import { startAnyVersion } from './versions/any-version.ts';
+import { MissingVersions } from './versions/missing-versions.ts';
 
 /** After `result()` has timed out, it spends up to this long finding out why, for its error message. */
 const EXPLAIN_MAX_MS = 250;

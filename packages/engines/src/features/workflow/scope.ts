@@ -1,7 +1,7 @@
 /** What a workflow function can do. */
 
 import type { StoredValue } from '../../runtime/values/stored.ts';
-import type { StreamReference } from '../queue/triggers.ts';
+import type { StreamReference } from '../queue/producer/triggers.ts';
 import type { JobOptionsFor } from '../queue-jobs/job-options.ts';
 import type { RateLimiter } from '../rate-limit/rate-limiter.ts';
 import type { StreamEvent } from '../stream/events.ts';

@@ -4,16 +4,20 @@ import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import type { Caller } from '../../runtime/handlers/caller.ts';
 import { comparesContent } from '../../runtime/identity.ts';
 import { checkName } from '../../runtime/validation/arguments.ts';
-import { type StreamReference, startTrigger, type TriggerFunction, type TriggerOptions } from '../queue/triggers.ts';
-import type { QueueWorker } from '../queue/worker.ts';
+import {
+  type StreamReference,
+  startTrigger,
+  type TriggerFunction,
+  type TriggerOptions,
+} from '../queue/producer/triggers.ts';
+import type { QueueWorker } from '../queue/worker/worker.ts';
 import { validated, validateSynchronously } from '../queue-jobs/schema.ts';
 import { declareShards } from '../queue-jobs/store.ts';
 import type { StreamConsumer } from '../stream/consuming/stream-consumer.ts';
-import { ANY_VERSION, newestVersion } from './any-version.ts';
 import { committedRun, startBehindSql } from './committed-starts.ts';
 import { deadlineOf } from './deadline.ts';
 import { RunTrigger, type WorkflowTriggerAction } from './events/trigger.ts';
-import { checkPromise } from './execution/call-promises.ts';
+import { checkPromise } from './execution/promises/call-promises.ts';
 import { startWorker } from './execution/worker.ts';
 import {
   type Definition,
@@ -22,12 +26,13 @@ import {
   type WorkflowStartOptions,
   type WorkflowWorkOptions,
 } from './options.ts';
-import { historyOf, mismatchOf, type WorkflowHistory, type WorkflowReplayReport } from './replay.ts';
 import { WorkflowRuns } from './runs.ts';
 import type { WorkflowSignals } from './schemas.ts';
 import type { WorkflowFunction } from './scope.ts';
 import { type Origin, type RunLimits, runJob, storable, storableInput, storedLimits } from './storage/format.ts';
 import { snapshotOf } from './storage/snapshot.ts';
+import { ANY_VERSION, newestVersion } from './versions/any-version.ts';
+import { historyOf, mismatchOf, type WorkflowHistory, type WorkflowReplayReport } from './versions/replay.ts';
 
 /**
  * A durable workflow: a function whose runs survive crashes and deployments, and can wait for days. `I` is the type of

@@ -4,7 +4,7 @@
  */
 
 import { kafkaHash } from '@quorate/patterns/partitioning';
-import { lacksField } from '../../backends/support/driver-versions.ts';
+import { lacksField } from '../../backends/support/drivers/driver-versions.ts';
 import { type Deliver, outgoingIdOf } from '../../features/outbox/delivery.ts';
 import { EngineError, invalid, messageOf, shown } from '../../runtime/errors/engine-error.ts';
 import { checkKnown, type Names } from '../../runtime/validation/arguments.ts';

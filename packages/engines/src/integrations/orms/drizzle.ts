@@ -6,7 +6,7 @@ import type { MysqlClient } from '../../backends/mysql/client.ts';
 import type { PgClient } from '../../backends/postgres/client.ts';
 import { queryWithin, refusesLateStatements } from '../../backends/postgres/driver/in-transaction.ts';
 import { refuseVersion3 } from '../../backends/postgres/driver/unsafe-clients.ts';
-import { lacksField } from '../../backends/support/driver-versions.ts';
+import { lacksField } from '../../backends/support/drivers/driver-versions.ts';
 import { invalid } from '../../runtime/errors/engine-error.ts';
 import { Warnings } from '../../runtime/warnings.ts';
 import { adapt, type Library, type OrmTransaction, rowsOf, splitAtPlaceholders } from './adapter.ts';

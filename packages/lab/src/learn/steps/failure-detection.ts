@@ -1,6 +1,6 @@
 import { PhiAccrualDetector, TimeoutDetector } from '@quorate/patterns/detection';
 import type { InstantExperiment, Lane } from '../experiment.ts';
-import { arrivals, type Detection, watch } from './heartbeats.ts';
+import { arrivals, type Detection, watch } from './models/heartbeats.ts';
 
 /** The chart shows only the first of the ten minutes. */
 const SHOWN_MS = 60_000;

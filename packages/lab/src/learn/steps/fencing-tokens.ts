@@ -1,7 +1,7 @@
 import { FencedResource, type FencingToken } from '@quorate/patterns/election';
 import { LockTable, type LockTableEffect } from '@quorate/patterns/leases';
 import type { InstantExperiment, Lane } from '../experiment.ts';
-import { EventQueue } from './event-queue.ts';
+import { EventQueue } from './models/event-queue.ts';
 
 const LOCK_S = 10;
 const END_S = 30;

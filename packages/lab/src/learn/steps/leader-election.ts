@@ -52,7 +52,7 @@ export const experiment: ClusterExperiment = {
   },
   why: 'Each follower draws its election timeout at random. The first to time out becomes a candidate and requests votes. It becomes leader once a quorum, three of the five nodes, has voted for it. No operator has to step in.',
   sources: [
-    { name: 'Raft elections', path: 'packages/patterns/src/consensus/raft/election.ts' },
+    { name: 'Raft elections', path: 'packages/patterns/src/consensus/raft/election/election.ts' },
     { name: 'The simulated cluster', path: 'packages/scenarios/src/core/core-run.ts' },
   ],
 };

@@ -47,6 +47,6 @@ export const experiment: ClusterExperiment = {
   why: 'The last two cannot tell whether the other three have failed, or are only unreachable and continuing without them. So every decision needs a quorum: a majority of all five nodes. Each additional two nodes let the cluster survive one more failure.',
   sources: [
     { name: 'Majority quorum', path: 'packages/patterns/src/quorum/majority.ts' },
-    { name: 'Raft elections', path: 'packages/patterns/src/consensus/raft/election.ts' },
+    { name: 'Raft elections', path: 'packages/patterns/src/consensus/raft/election/election.ts' },
   ],
 };

@@ -1,6 +1,6 @@
 import type { ReplicationMode } from '@quorate/patterns/replication';
 import type { InstantExperiment } from '../experiment.ts';
-import { ReplicatedLog } from './replicated-log.ts';
+import { ReplicatedLog } from './models/replicated-log.ts';
 
 const ORDERS = 100;
 const EVERY_MS = 10;
@@ -56,7 +56,7 @@ export const experiment: InstantExperiment = {
   },
   why: 'With asynchronous replication, orders that have not reached a follower are lost with the leader. Waiting for one follower makes the acknowledgement reliable, and adds a round trip to every write. Waiting for both also survives the loss of two servers. Many databases replicate asynchronously by default.',
   sources: [
-    { name: 'LogReplica', path: 'packages/patterns/src/replication/log-replica.ts' },
-    { name: 'Failover', path: 'packages/patterns/src/replication/failover.ts' },
+    { name: 'LogReplica', path: 'packages/patterns/src/replication/log/log-replica.ts' },
+    { name: 'Failover', path: 'packages/patterns/src/replication/log/failover.ts' },
   ],
 };

@@ -1,5 +1,5 @@
 import type { InstantExperiment, Lane } from '../experiment.ts';
-import { lanesOf, type Outcome, percent, serve, shareAnswered, spansOf } from './busy-server.ts';
+import { lanesOf, type Outcome, percent, serve, shareAnswered, spansOf } from './models/busy-server.ts';
 
 const PAUSE_MS = 2000;
 
@@ -52,7 +52,7 @@ export const experiment: InstantExperiment = {
   },
   why: 'During the pause a queue builds up, so clients time out and retry. The server can absorb two attempts per call. With three, the load exceeds its capacity, and it only processes requests that have already timed out. This is a retry storm. A retry budget allows occasional retries but cannot overload the server.',
   sources: [
-    { name: 'Backoff', path: 'packages/patterns/src/resilience/backoff.ts' },
-    { name: 'RetryBudget', path: 'packages/patterns/src/resilience/retry-budget.ts' },
+    { name: 'Backoff', path: 'packages/patterns/src/resilience/retries/backoff.ts' },
+    { name: 'RetryBudget', path: 'packages/patterns/src/resilience/retries/retry-budget.ts' },
   ],
 };

@@ -82,7 +82,7 @@ export const experiment: ClusterExperiment = {
   },
   why: 'Acting as leader is not enough. Committing an entry needs a quorum, and a quorum has already moved on to a higher term. Those nodes reject the old leader’s entries. Their first response tells it about the new term, and it steps down.',
   sources: [
-    { name: 'Raft followers', path: 'packages/patterns/src/consensus/raft/following.ts' },
+    { name: 'Raft followers', path: 'packages/patterns/src/consensus/raft/replication/following.ts' },
     { name: 'Terms and votes', path: 'packages/patterns/src/consensus/raft/raft-state.ts' },
   ],
 };

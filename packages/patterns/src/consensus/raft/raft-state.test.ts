@@ -1,10 +1,10 @@
 /** The last line of defence: an invariant violation stops the node, whichever handler causes it. */
 import { expect, test } from 'vitest';
 import { Instant } from '../../base/index.ts';
-import { configurationOf } from './cluster.fixture.ts';
 import { RaftState } from './raft-state.ts';
 import { RaftRules } from './rules.ts';
 import { settingsOf } from './settings.ts';
+import { configurationOf } from './simulation/cluster.fixture.ts';
 import { entriesOf } from './solo.fixture.ts';
 import { NodeId } from './types.ts';
 

@@ -5,25 +5,25 @@
 
 import { assert, Instant } from '../../base/index.ts';
 import { expectTime } from '../../base/numbers.ts';
-import { isVoter } from './configuration.ts';
-import { ConfigurationLog } from './configuration-log.ts';
-import { Durability } from './durability.ts';
-import { Election } from './election.ts';
+import { Election } from './election/election.ts';
+import { Transfer } from './election/transfer.ts';
 import { FollowerReads } from './follower-reads.ts';
-import { Following } from './following.ts';
-import { Heartbeats } from './heartbeats.ts';
-import { RaftLog } from './log.ts';
+import { Durability } from './log/durability.ts';
+import { RaftLog } from './log/log.ts';
 import { LostDataError } from './lost-data-error.ts';
-import { Membership } from './membership.ts';
-import { Quiescence } from './quiescence.ts';
+import { isVoter } from './membership/configuration.ts';
+import { ConfigurationLog } from './membership/configuration-log.ts';
+import { Membership } from './membership/membership.ts';
 import { Reads } from './reads.ts';
 import { Repair } from './repair.ts';
-import { Replication } from './replication.ts';
+import { Following } from './replication/following.ts';
+import { Heartbeats } from './replication/heartbeats.ts';
+import { Quiescence } from './replication/quiescence.ts';
+import { Replication } from './replication/replication.ts';
+import { Snapshots } from './replication/snapshots.ts';
 import type { RaftRules } from './rules.ts';
 import type { Settings } from './settings.ts';
-import { Snapshots } from './snapshots.ts';
 import { StallGrace } from './stall-grace.ts';
-import { Transfer } from './transfer.ts';
 import type { Configuration, Entry, NodeId, RaftEffect, RaftMessage, RaftRestart, RaftRole } from './types.ts';
 
 export class RaftState {

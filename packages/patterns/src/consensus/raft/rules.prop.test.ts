@@ -5,8 +5,8 @@
 import { describe, expect, test } from 'vitest';
 import { committedIndex, type VoteResult, voteResult } from '../../quorum/index.ts';
 import { RaftRules } from './rules.ts';
-import type { Scenario } from './scenarios.fixture.ts';
-import { simulate } from './simulation.fixture.ts';
+import type { Scenario } from './simulation/scenarios.fixture.ts';
+import { simulate } from './simulation/simulation.fixture.ts';
 import type { Configuration, NodeId } from './types.ts';
 
 const SEEDS_MAX = 400;

@@ -4,7 +4,7 @@
  */
 import type { Instant } from '../../base/index.ts';
 import type { VoteResult } from '../../quorum/index.ts';
-import { quorumIndex, quorumVote } from './configuration.ts';
+import { quorumIndex, quorumVote } from './membership/configuration.ts';
 import type { Configuration, NodeId, SnapshotMark } from './types.ts';
 
 /** The safety rules of Raft. Tests override them to inject bugs. */

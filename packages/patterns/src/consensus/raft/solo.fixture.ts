@@ -1,8 +1,8 @@
 /** One node driven directly by a test, which acts as its disk, clock and peers. */
 import { Instant } from '../../base/index.ts';
-import { configurationOf } from './cluster.fixture.ts';
 import { Raft } from './raft.ts';
 import { showEffect } from './show.fixture.ts';
+import { configurationOf } from './simulation/cluster.fixture.ts';
 import type { RaftStatus } from './status.ts';
 import {
   type Configuration,

@@ -1,7 +1,7 @@
 /** The state of a Raft node, for operators and drivers. */
-import { isVoter } from './configuration.ts';
-import type { ProgressState } from './progress.ts';
+import { isVoter } from './membership/configuration.ts';
 import type { RaftState } from './raft-state.ts';
+import type { ProgressState } from './replication/progress.ts';
 import type { Configuration, NodeId, RaftRole } from './types.ts';
 
 export interface RaftStatus {

@@ -13,9 +13,9 @@
  *     stop 1 · start 1 · damage 1 count · log
  */
 import { Instant } from '../../base/index.ts';
-import { configurationOf } from './cluster.fixture.ts';
-import { FixtureNode, type NodeHost } from './node.fixture.ts';
 import { showEffect, showMessage } from './show.fixture.ts';
+import { configurationOf } from './simulation/cluster.fixture.ts';
+import { FixtureNode, type NodeHost } from './simulation/node.fixture.ts';
 import { entriesOf } from './solo.fixture.ts';
 import { NodeId, type RaftEffect, type RaftInput, type RaftMessage, type RaftOptions } from './types.ts';
 

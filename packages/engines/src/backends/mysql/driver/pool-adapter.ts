@@ -1,7 +1,7 @@
 /** Lets a `ReservedConnection` check connections out of a `mysql2` pool. */
 import { connectionsMax, has, spareConnections } from '../../sql/pool.ts';
 import type { Checkout, PoolAdapter } from '../../sql/reserved-connection.ts';
-import { lacksField } from '../../support/driver-versions.ts';
+import { lacksField } from '../../support/drivers/driver-versions.ts';
 import { type MysqlClient, type MysqlPool, type MysqlPromiseClient, promiseClientOf } from '../client.ts';
 import { isReadOnly, isServerError } from '../errors.ts';
 

@@ -5,8 +5,8 @@
 import type { NewQueueJob } from '../../../ports/queue-store.ts';
 import { inLockOrder, mayCollide } from '../../sql/colliding-jobs.ts';
 import type { EveryField } from '../../support/every-field.ts';
-import { termsText } from '../../support/job-index.ts';
-import { VERSION_STEP } from '../../support/queue-stages.ts';
+import { termsText } from '../../support/queues/job-index.ts';
+import { VERSION_STEP } from '../../support/queues/queue-stages.ts';
 import { ZERO_IF_WITHIN } from '../driver/in-transaction.ts';
 import { ALL, bytes, INSERT, NOW } from '../expressions.ts';
 import { bytesIn, inStatements } from '../statement-size.ts';

@@ -1,7 +1,7 @@
 /** Reads the length and the last record of the journal and the inbox of claimed jobs. */
 import type { ListEnd } from '../../../ports/journal-store.ts';
 import type { ClaimedQueueJob } from '../../../ports/queue-store.ts';
-import { LAST_MAX_BYTES } from '../../support/claimed-lists.ts';
+import { LAST_MAX_BYTES } from '../../support/queues/claimed-lists.ts';
 import type { Row } from '../client.ts';
 import type { Tables } from '../schema.ts';
 import { ofLastRecord } from './journals.ts';

@@ -8,9 +8,9 @@ import {
   type QueueExtension,
   type QueueSettlement,
 } from '../../../ports/queue-store.ts';
-import { endingOf } from '../../support/job-index.ts';
-import { CLAIM_MAX, CLAIM_MAX_BYTES } from '../../support/queue-limits.ts';
-import { rankOf } from '../../support/queue-stages.ts';
+import { endingOf } from '../../support/queues/job-index.ts';
+import { CLAIM_MAX, CLAIM_MAX_BYTES } from '../../support/queues/queue-limits.ts';
+import { rankOf } from '../../support/queues/queue-stages.ts';
 import type { Row } from '../client.ts';
 import { isDuplicateKey } from '../errors.ts';
 import { ALL, bytes, microseconds, NOW, SELECT_BY_KEYS } from '../expressions.ts';

@@ -5,8 +5,8 @@
 
 import type { NewQueueJob } from '../../../ports/queue-store.ts';
 import { UsedIdsError, usedIdsAmong } from '../../../ports/used-ids.ts';
-import { jobStopping } from '../../support/queue-limits.ts';
-import { hasEnded } from '../../support/queue-stages.ts';
+import { jobStopping } from '../../support/queues/queue-limits.ts';
+import { hasEnded } from '../../support/queues/queue-stages.ts';
 import type { Row } from '../client.ts';
 import { isLocked } from '../errors.ts';
 import { ALL, bytes, NOW, SELECT_BY_KEYS, sharedLock } from '../expressions.ts';

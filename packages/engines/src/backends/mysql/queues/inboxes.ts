@@ -6,8 +6,8 @@
 
 import type { JobCondition } from '../../../ports/job-condition.ts';
 import type { InboxResult, InboxWrite } from '../../../ports/journal-store.ts';
-import { inboxResultOf, isStored } from '../../support/inbox-results.ts';
-import type { JobStage } from '../../support/queue-stages.ts';
+import { inboxResultOf, isStored } from '../../support/queues/inbox-results.ts';
+import type { JobStage } from '../../support/queues/queue-stages.ts';
 import { type Result, type Row, returnedId } from '../client.ts';
 import { isDuplicateKey } from '../errors.ts';
 import { ALL, BY_KEY, bytes, INSERT, SELECT_BY_KEYS } from '../expressions.ts';

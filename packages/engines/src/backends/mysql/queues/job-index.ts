@@ -1,7 +1,7 @@
 /** The index of jobs in MySQL. `sql/job-index.ts` describes it. */
 import type { JobIndexRange, JobIndexSearch, JobPhase, UnindexedJob } from '../../../ports/job-index.ts';
 import { columnsOf, termPrefixOf, termRangeOf } from '../../sql/job-index.ts';
-import { isCancelled, positionIn, termsText } from '../../support/job-index.ts';
+import { isCancelled, positionIn, termsText } from '../../support/queues/job-index.ts';
 import { ALL, bytes, INSERT, SELECT_BY_KEYS } from '../expressions.ts';
 import { bytesIn, inStatements } from '../statement-size.ts';
 import type { Insert } from '../transactions.ts';

@@ -6,7 +6,7 @@
  * that it qualifies. A locking search would lock gaps, which block and deadlock the application's transactions.
  */
 import { assert } from '@quorate/patterns/base';
-import type { JobStage } from '../../support/queue-stages.ts';
+import type { JobStage } from '../../support/queues/queue-stages.ts';
 import type { Query } from '../client.ts';
 import { bytes, INSERT, withoutSafeUpdates } from '../expressions.ts';
 import type { Tables } from '../schema.ts';

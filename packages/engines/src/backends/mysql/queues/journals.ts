@@ -3,7 +3,7 @@
 import type { JobCondition } from '../../../ports/job-condition.ts';
 import type { JobReopening, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
 import type { QueueSettlement } from '../../../ports/queue-store.ts';
-import { PAGE_MAX_BYTES, PAGE_RECORDS_MAX, pageOf } from '../../support/journal-pages.ts';
+import { PAGE_MAX_BYTES, PAGE_RECORDS_MAX, pageOf } from '../../support/queues/journal-pages.ts';
 import { isDuplicateKey } from '../errors.ts';
 import {
   ALL,

@@ -5,8 +5,8 @@
 
 import type { JobCondition } from '../../../ports/job-condition.ts';
 import type { EndedJobState, FinishedJobState, QueueRetention } from '../../../ports/queue-store.ts';
-import { DELETED_ROWS_MAX, MAINTAIN_MAX } from '../../support/queue-limits.ts';
-import { ENDED_STATES, hasEnded, type JobStage, retentionOf } from '../../support/queue-stages.ts';
+import { DELETED_ROWS_MAX, MAINTAIN_MAX } from '../../support/queues/queue-limits.ts';
+import { ENDED_STATES, hasEnded, type JobStage, retentionOf } from '../../support/queues/queue-stages.ts';
 import type { Row } from '../client.ts';
 import { ALL, bytes, microseconds, NOW, SELECT_BY_KEYS } from '../expressions.ts';
 import { meeting } from './condition.ts';

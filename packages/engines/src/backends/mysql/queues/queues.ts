@@ -38,7 +38,7 @@ import { MERGED_COUNT_MAX } from '../../../ports/queue-store.ts';
 import { randomId } from '../../../runtime/random-id.ts';
 import type { LeaseConnection } from '../../sql/lease-connection.ts';
 import type { Lane } from '../../sql/reserved-connection.ts';
-import { AddBatcher } from '../../support/add-batcher.ts';
+import { AddBatcher } from '../../support/queues/add-batcher.ts';
 import type { MysqlClient, Query } from '../client.ts';
 import { queryWithin } from '../driver/in-transaction.ts';
 import { ALL, INSERT } from '../expressions.ts';

@@ -10,9 +10,9 @@ import type {
   QueueStore,
   StoredQueueJob,
 } from '../../../ports/queue-store.ts';
-import { entryOf } from '../../support/job-index.ts';
-import { CLAIM_MAX_BYTES, checkCursor, invalidCursor } from '../../support/queue-limits.ts';
-import { hasEnded, isFinished, type JobStage, publicState, WAITING_STAGES } from '../../support/queue-stages.ts';
+import { entryOf } from '../../support/queues/job-index.ts';
+import { CLAIM_MAX_BYTES, checkCursor, invalidCursor } from '../../support/queues/queue-limits.ts';
+import { hasEnded, isFinished, type JobStage, publicState, WAITING_STAGES } from '../../support/queues/queue-stages.ts';
 import type { Row } from '../client.ts';
 import { ALL, bytes, NOW, SELECT_BY_KEYS } from '../expressions.ts';
 import { INDEX_POSITION } from './job-index.ts';

@@ -14,7 +14,7 @@
  */
 import type { JobRestart } from '../../../ports/journal-store.ts';
 import { type NewQueueJob, type QueueJobChange, SUSPECT_CRASHES } from '../../../ports/queue-store.ts';
-import { VERSION_STEP } from '../../support/queue-stages.ts';
+import { VERSION_STEP } from '../../support/queues/queue-stages.ts';
 import { microseconds, NOW } from '../expressions.ts';
 
 export const IN_LINE = 1;

@@ -2,7 +2,7 @@
 import { stateOf } from '../../../runtime/process/shared-state.ts';
 import { connectionsMax, has, spareConnections } from '../../sql/pool.ts';
 import type { Checkout, PoolAdapter } from '../../sql/reserved-connection.ts';
-import { lacksField } from '../../support/driver-versions.ts';
+import { lacksField } from '../../support/drivers/driver-versions.ts';
 import type { PgClient, PostgresClient } from '../client.ts';
 import { connectOutsideTransaction } from './open-transactions.ts';
 

@@ -2,7 +2,7 @@
 import type { TransactionWork } from '../../../ports/transactions.ts';
 import type { Warnings } from '../../../runtime/warnings.ts';
 import { type Call, TransactionScope } from '../../sql/transaction-scope.ts';
-import { lacksField } from '../../support/driver-versions.ts';
+import { lacksField } from '../../support/drivers/driver-versions.ts';
 import type { PostgresClient, PostgresJsClient } from '../client.ts';
 import { translatingErrors } from '../errors.ts';
 import { watchCancels } from './cancelled-waits.ts';

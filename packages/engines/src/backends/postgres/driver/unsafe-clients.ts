@@ -1,6 +1,6 @@
 /** Refuses clients that would run statements in the wrong transaction or garble results. */
 import { invalid } from '../../../runtime/errors/engine-error.ts';
-import { tooOld } from '../../support/driver-versions.ts';
+import { tooOld } from '../../support/drivers/driver-versions.ts';
 
 /** `pg` decodes binary results as UTF-8, which garbles numbers. */
 export function refuseBinary(client: object): void {

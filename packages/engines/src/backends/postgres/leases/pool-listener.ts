@@ -10,7 +10,7 @@ import { randomId } from '../../../runtime/random-id.ts';
 import type { LeaseConnection } from '../../sql/lease-connection.ts';
 import { has } from '../../sql/pool.ts';
 import type { Route } from '../../sql/reserved-connection.ts';
-import { ReleaseSubscription } from '../../support/release-subscription.ts';
+import { ReleaseSubscription } from '../../support/leases/release-subscription.ts';
 import type { PgClient, PostgresClient } from '../client.ts';
 import { leadsToServer, PgSession } from '../driver/pg-pool-adapter.ts';
 import { messageIn } from '../notifications.ts';

@@ -4,7 +4,7 @@ import { simulated } from '../../../api/simulated.fixture.ts';
 import { sleep } from '../../../runtime/async/time.ts';
 import { processEnv } from '../../../runtime/process/process-env.ts';
 import { Warnings } from '../../../runtime/warnings.ts';
-import { ReleaseSubscription } from '../../support/release-subscription.ts';
+import { ReleaseSubscription } from '../../support/leases/release-subscription.ts';
 import { listenerOn, owning, subscribeBy } from './subscriber.ts';
 
 class Connection extends EventEmitter {

@@ -4,7 +4,7 @@ import { EngineError, invalid, shown } from '../../../runtime/errors/engine-erro
 import { stateOf } from '../../../runtime/process/shared-state.ts';
 import { randomId } from '../../../runtime/random-id.ts';
 import type { Warnings } from '../../../runtime/warnings.ts';
-import { ReleaseSubscription, type Subscribe } from '../../support/release-subscription.ts';
+import { ReleaseSubscription, type Subscribe } from '../../support/leases/release-subscription.ts';
 import { isUnconnected } from '../client.ts';
 import { messageIn } from '../notifications.ts';
 

@@ -7,8 +7,8 @@
  */
 import { LruMap } from '@quorate/patterns/resilience';
 import type { AcquireRequest } from '../../../ports/backend.ts';
-import { Awaited } from '../../support/contended-leases.ts';
-import { type ReleaseSubscription, TURN_MS } from '../../support/release-subscription.ts';
+import { Awaited } from '../../support/leases/contended-leases.ts';
+import { type ReleaseSubscription, TURN_MS } from '../../support/leases/release-subscription.ts';
 import type { Query, Row } from '../client.ts';
 import { isNull } from '../driver/rows.ts';
 import { MS_UNTIL, NEXT_VERSION, TIME_AFTER } from '../expressions.ts';

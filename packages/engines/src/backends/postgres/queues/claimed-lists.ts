@@ -1,6 +1,6 @@
 /** Reads the length and the last record of the journal and the inbox of claimed jobs. */
 import type { ClaimedLists } from '../../../ports/journal-store.ts';
-import { LAST_MAX_BYTES } from '../../support/claimed-lists.ts';
+import { LAST_MAX_BYTES } from '../../support/queues/claimed-lists.ts';
 import type { Tables } from '../schema.ts';
 import { lacksKeyJobs } from './fragments.ts';
 

@@ -9,8 +9,8 @@ import type {
   QueuePin,
   QueueSettlement,
 } from '../../../ports/queue-store.ts';
-import { endingsTextOf } from '../../support/ending-lines.ts';
-import { CLAIM_MAX } from '../../support/queue-limits.ts';
+import { endingsTextOf } from '../../support/queues/ending-lines.ts';
+import { CLAIM_MAX } from '../../support/queues/queue-limits.ts';
 import type { Query, Row } from '../client.ts';
 import type { BatchQuery } from '../driver/automatic-prepares.ts';
 import { isNull } from '../driver/rows.ts';

@@ -8,8 +8,8 @@ import {
   type QueueSettlement,
   SUSPECT_CRASHES,
 } from '../../../ports/queue-store.ts';
-import { CLAIM_MAX, CLAIM_MAX_BYTES } from '../../support/queue-limits.ts';
-import { rankOf } from '../../support/queue-stages.ts';
+import { CLAIM_MAX, CLAIM_MAX_BYTES } from '../../support/queues/queue-limits.ts';
+import { rankOf } from '../../support/queues/queue-stages.ts';
 import { LOCKED_RESPONSE_MAX_BYTES } from '../locked-response.ts';
 import { notifiedColumn } from '../notifications.ts';
 import type { Tables } from '../schema.ts';

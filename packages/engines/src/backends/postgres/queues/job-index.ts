@@ -1,7 +1,7 @@
 /** The index of jobs in PostgreSQL. `sql/job-index.ts` describes it. */
 import type { JobIndexRange, JobIndexSearch, JobPhase, UnindexedJob } from '../../../ports/job-index.ts';
 import { columnsOf, termPrefixOf, termRangeOf } from '../../sql/job-index.ts';
-import { endingIn, isCancelled, positionIn, termsText } from '../../support/job-index.ts';
+import { endingIn, isCancelled, positionIn, termsText } from '../../support/queues/job-index.ts';
 import type { Query } from '../client.ts';
 import type { Tables } from '../schema.ts';
 import { GIVEN, IN_QUEUE, limit } from './fragments.ts';

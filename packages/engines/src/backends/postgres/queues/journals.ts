@@ -15,7 +15,7 @@ import type {
   JournalWrite,
   OutputWrite,
 } from '../../../ports/journal-store.ts';
-import { PAGE_MAX_BYTES, PAGE_RECORDS_MAX, pageOf } from '../../support/journal-pages.ts';
+import { PAGE_MAX_BYTES, PAGE_RECORDS_MAX, pageOf } from '../../support/queues/journal-pages.ts';
 import type { Query } from '../client.ts';
 import type { BatchQuery } from '../driver/automatic-prepares.ts';
 import { notifiedColumn } from '../notifications.ts';

@@ -1,7 +1,7 @@
 /** The statements that read job queues, in the conventions of `statements.ts`. */
 import type { FinishRange, QueueJobState } from '../../../ports/queue-store.ts';
-import { CLAIM_MAX_BYTES } from '../../support/queue-limits.ts';
-import { isFinished } from '../../support/queue-stages.ts';
+import { CLAIM_MAX_BYTES } from '../../support/queues/queue-limits.ts';
+import { isFinished } from '../../support/queues/queue-stages.ts';
 import type { Tables } from '../schema.ts';
 import { batchedJobs, isBatched, ofBatch } from './batches.ts';
 import { asJson, epochMs, IDS, IN_QUEUE, inState, lengthOf, limit, NOW } from './fragments.ts';

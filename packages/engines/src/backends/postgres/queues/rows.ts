@@ -11,9 +11,9 @@ import type {
   StoredQueueJob,
 } from '../../../ports/queue-store.ts';
 import type { EveryField } from '../../support/every-field.ts';
-import { endingOf, entryOf, termsText } from '../../support/job-index.ts';
-import { isBareCompletion } from '../../support/queue-short-paths.ts';
-import { isFinished } from '../../support/queue-stages.ts';
+import { endingOf, entryOf, termsText } from '../../support/queues/job-index.ts';
+import { isBareCompletion } from '../../support/queues/queue-short-paths.ts';
+import { isFinished } from '../../support/queues/queue-stages.ts';
 import { isNull } from '../driver/rows.ts';
 import type { Settling } from './exchange.ts';
 import { ascii } from './fragments.ts';

@@ -10,7 +10,7 @@
  */
 
 import type { EndedJobState, FinishedJobState, QueueRetention } from '../../../ports/queue-store.ts';
-import { DELETED_ROWS_MAX, MAINTAIN_MAX } from '../../support/queue-limits.ts';
+import { DELETED_ROWS_MAX, MAINTAIN_MAX } from '../../support/queues/queue-limits.ts';
 import { NO_LOCK_TIMEOUT } from '../expressions.ts';
 import type { Tables } from '../schema.ts';
 import { batchExpiry, firstExpiry, heldJobs, keptRunning, lockedJobs } from './batches.ts';

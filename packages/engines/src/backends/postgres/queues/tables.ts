@@ -13,7 +13,7 @@
  */
 import { INTAKE_PREFIX } from '../../../ports/queue-intake.ts';
 import type { MigrationStep } from '../../sql/migrations.ts';
-import { VERSION_STEP } from '../../support/queue-stages.ts';
+import { VERSION_STEP } from '../../support/queues/queue-stages.ts';
 import { columns, droppedForeignKeys, droppedIndex, identitySequence, index, table } from '../migrations/steps.ts';
 import type { Tables } from '../schema.ts';
 

@@ -1,7 +1,7 @@
 /** The functions of event streams. Unlike statements, they keep their plans, also behind a pooler. */
 import { STREAM_HEADER, STREAM_PAGE_MAX, STREAM_READ_MAX_BYTES } from '../../../ports/stream-store.ts';
 import type { MigrationStep } from '../../sql/migrations.ts';
-import { ENDINGS_MAX_LENGTH } from '../../support/ending-lines.ts';
+import { ENDINGS_MAX_LENGTH } from '../../support/queues/ending-lines.ts';
 import { LOCKED_RESPONSE_MAX_BYTES } from '../locked-response.ts';
 import { internalFunction } from '../migrations/functions.ts';
 import { notificationSql, notifiedColumn } from '../notifications.ts';

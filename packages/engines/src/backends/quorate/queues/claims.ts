@@ -4,9 +4,9 @@ import type { ClaimedQueueJob, QueueClaimRequest, QueueSettlement } from '../../
 import { type Job, versionSpans } from '../../queue-model/job.ts';
 import { fitting } from '../../queue-model/reading.ts';
 import { claimed, recordOf, renewed, restartOf, settled, withDedupeKey } from '../../queue-model/transitions.ts';
-import { CLAIMED_LISTS, lastPositionOf, listsOf } from '../../support/claimed-lists.ts';
-import { resultLineOf } from '../../support/ending-lines.ts';
-import { CLAIM_MAX } from '../../support/queue-limits.ts';
+import { CLAIMED_LISTS, lastPositionOf, listsOf } from '../../support/queues/claimed-lists.ts';
+import { resultLineOf } from '../../support/queues/ending-lines.ts';
+import { CLAIM_MAX } from '../../support/queues/queue-limits.ts';
 import type { Operation } from '../client.ts';
 import { type CopiedJob, copiedIn } from './copies.ts';
 import { CONFLICTS_MAX, contended, type JobTable, type UpdateOptions } from './job-table.ts';

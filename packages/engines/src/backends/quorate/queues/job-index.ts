@@ -4,7 +4,7 @@
  */
 import type { JobIndexSearch, JobPhase, UnindexedJob } from '../../../ports/job-index.ts';
 import { indexed } from '../../queue-model/job-index.ts';
-import { keyRangeOf, positionIn } from '../../support/job-index.ts';
+import { keyRangeOf, positionIn } from '../../support/queues/job-index.ts';
 import type { JobTable } from './job-table.ts';
 import { TERMS } from './layout.ts';
 

@@ -7,7 +7,7 @@ import { isMet } from '../../queue-model/condition.ts';
 import { type Job, timeKey } from '../../queue-model/job.ts';
 import type { Moment } from '../../queue-model/transitions.ts';
 import { parseTagged } from '../../support/format-tag.ts';
-import { isFinished, type JobStage } from '../../support/queue-stages.ts';
+import { isFinished, type JobStage } from '../../support/queues/queue-stages.ts';
 import type { Compare, Operation } from '../client.ts';
 import { bundleIn, bundleKey, type IndexEntry, type IndexPage, isBundleId, scanIndex } from './bundles.ts';
 import { type Directory, inRequests, type ScanOptions } from './directory.ts';

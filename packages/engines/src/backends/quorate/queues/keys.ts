@@ -1,7 +1,7 @@
 /** Lists the unfinished jobs and the dead letters of a key. */
 import type { KeyedJobs } from '../../../ports/queue-store.ts';
 import { isIdle, type Job } from '../../queue-model/job.ts';
-import { checkCursor, invalidCursor } from '../../support/queue-limits.ts';
+import { checkCursor, invalidCursor } from '../../support/queues/queue-limits.ts';
 import { change, inRequests } from './directory.ts';
 import type { JobTable } from './job-table.ts';
 import {

@@ -34,7 +34,7 @@ import {
   timeKey,
   withoutVersion,
 } from '../../queue-model/job.ts';
-import type { JobStage } from '../../support/queue-stages.ts';
+import type { JobStage } from '../../support/queues/queue-stages.ts';
 
 /** The version of the key layout. The format of the values has its own version, in `../formats.ts`. */
 export const LAYOUT = 1;

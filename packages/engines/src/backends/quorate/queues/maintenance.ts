@@ -5,8 +5,8 @@
 import type { EndedJobState, QueueRetention } from '../../../ports/queue-store.ts';
 import { lineOrder } from '../../queue-model/job.ts';
 import { advanced, expired, givenSlot } from '../../queue-model/transitions.ts';
-import { MAINTAIN_MAX } from '../../support/queue-limits.ts';
-import { ENDED_STATES, retentionOf } from '../../support/queue-stages.ts';
+import { MAINTAIN_MAX } from '../../support/queues/queue-limits.ts';
+import { ENDED_STATES, retentionOf } from '../../support/queues/queue-stages.ts';
 import { recoverBatches } from './adding.ts';
 import { change, type Entry, inRequests } from './directory.ts';
 import { sweepHandovers } from './handovers.ts';

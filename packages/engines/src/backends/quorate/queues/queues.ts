@@ -50,9 +50,9 @@ import {
   renewed,
   updated,
 } from '../../queue-model/transitions.ts';
-import { AddBatcher } from '../../support/add-batcher.ts';
-import { endingIn } from '../../support/ending-lines.ts';
-import { ENDED_STATES } from '../../support/queue-stages.ts';
+import { AddBatcher } from '../../support/queues/add-batcher.ts';
+import { endingIn } from '../../support/queues/ending-lines.ts';
+import { ENDED_STATES } from '../../support/queues/queue-stages.ts';
 import type { QuorateClient } from '../client.ts';
 import { addJobs } from './adding.ts';
 import { QuorateClaimWaiter } from './claim-waiter.ts';

@@ -8,8 +8,8 @@ import type {
 } from '../../../ports/queue-store.ts';
 import { beyondRank, exceeds, storedOf, timeKey } from '../../queue-model/job.ts';
 import { fitting } from '../../queue-model/reading.ts';
-import { invalidCursor } from '../../support/queue-limits.ts';
-import { isFinished, type JobStage, WAITING_STAGES } from '../../support/queue-stages.ts';
+import { invalidCursor } from '../../support/queues/queue-limits.ts';
+import { isFinished, type JobStage, WAITING_STAGES } from '../../support/queues/queue-stages.ts';
 import { type IndexEntry, scanIndex } from './bundles.ts';
 import type { JobTable } from './job-table.ts';
 import { BACKLOG, idIn, stagePrefix } from './layout.ts';

@@ -1,8 +1,8 @@
 /** The scripts that make, extend and end claims. */
 
 import { readFileSync } from 'node:fs';
-import { LAST_MAX_BYTES } from '../../support/claimed-lists.ts';
-import { CLAIM_MAX_BYTES } from '../../support/queue-limits.ts';
+import { LAST_MAX_BYTES } from '../../support/queues/claimed-lists.ts';
+import { CLAIM_MAX_BYTES } from '../../support/queues/queue-limits.ts';
 import type { Script } from '../script.ts';
 import { ID_DIGITS } from './layout.ts';
 import { queueScript } from './library.ts';

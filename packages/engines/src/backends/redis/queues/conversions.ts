@@ -9,12 +9,12 @@ import type {
 } from '../../../ports/queue-store.ts';
 import { UsedIdsError } from '../../../ports/used-ids.ts';
 import { timeKey } from '../../queue-model/job.ts';
-import { listsOf } from '../../support/claimed-lists.ts';
 import type { EveryField } from '../../support/every-field.ts';
-import { endingOf, entryOf, termsText } from '../../support/job-index.ts';
-import { jobStopping } from '../../support/queue-limits.ts';
-import { isBareCompletion } from '../../support/queue-short-paths.ts';
-import { isFinished, publicState } from '../../support/queue-stages.ts';
+import { listsOf } from '../../support/queues/claimed-lists.ts';
+import { endingOf, entryOf, termsText } from '../../support/queues/job-index.ts';
+import { jobStopping } from '../../support/queues/queue-limits.ts';
+import { isBareCompletion } from '../../support/queues/queue-short-paths.ts';
+import { isFinished, publicState } from '../../support/queues/queue-stages.ts';
 import type { Attach } from './attachments.ts';
 import { type JobRecord, SEQ_DIGITS, versionText } from './layout.ts';
 import type { AddReply } from './scripts.ts';

@@ -4,7 +4,7 @@
  */
 
 import { readFileSync } from 'node:fs';
-import { PAGE_MAX_BYTES, PAGE_RECORDS_MAX } from '../../support/journal-pages.ts';
+import { PAGE_MAX_BYTES, PAGE_RECORDS_MAX } from '../../support/queues/journal-pages.ts';
 import type { Script } from '../script.ts';
 import { MEETS, OUTPUTS, queueScript } from './library.ts';
 

@@ -7,7 +7,7 @@
  */
 import type { JobPhase } from '../../../ports/job-index.ts';
 import { shardNamed } from '../../queue-shards/shard-store.ts';
-import type { JobStage } from '../../support/queue-stages.ts';
+import type { JobStage } from '../../support/queues/queue-stages.ts';
 import { tagOfShard } from './shard-tags.ts';
 
 /** The version of the format. It is stored in `meta`, and a script refuses a queue with a later one. */

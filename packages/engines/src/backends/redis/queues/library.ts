@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { PRIORITY_MAX, SUSPECT_CRASHES } from '../../../ports/queue-store.ts';
-import { ENDED_STATES } from '../../support/queue-stages.ts';
+import { ENDED_STATES } from '../../support/queues/queue-stages.ts';
 import { type LuaPart, luaOf, type Script, scriptOf } from '../script.ts';
 import { ATTACHMENTS } from './attachments.ts';
 import { FORMAT, PART_AT, SEQ_DIGITS } from './layout.ts';

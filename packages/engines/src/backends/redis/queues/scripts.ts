@@ -4,7 +4,7 @@
 
 import { readFileSync } from 'node:fs';
 import type { FinishRange } from '../../../ports/queue-store.ts';
-import { CLAIM_MAX_BYTES, DELETED_RECORDS_MAX, MAINTAIN_MAX } from '../../support/queue-limits.ts';
+import { CLAIM_MAX_BYTES, DELETED_RECORDS_MAX, MAINTAIN_MAX } from '../../support/queues/queue-limits.ts';
 import { luaOf, type Script, scriptOf } from '../script.ts';
 import { BASICS, MEETS, queueScript } from './library.ts';
 

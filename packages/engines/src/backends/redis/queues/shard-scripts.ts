@@ -1,7 +1,7 @@
 /** The scripts that only queues with shards need. `ShardStore` describes what they do. */
 
 import { readFileSync } from 'node:fs';
-import { MAINTAIN_MAX } from '../../support/queue-limits.ts';
+import { MAINTAIN_MAX } from '../../support/queues/queue-limits.ts';
 import { type Script, scriptOf } from '../script.ts';
 import { SHARDED_FORMAT } from './layout.ts';
 import { queueScript } from './library.ts';

@@ -7,7 +7,7 @@ import type { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
 import { messageOf } from '../../../runtime/errors/engine-error.ts';
 import { stateOf } from '../../../runtime/process/shared-state.ts';
-import { warningsAbout } from '../../support/client-warnings.ts';
+import { warningsAbout } from '../../support/drivers/client-warnings.ts';
 import { translated } from '../client.ts';
 import { ConnectionFaults } from '../connection-faults.ts';
 import { type IoredisSubscriber, listenBy, type RedisSubscriber, subscribeWith } from '../subscriber.ts';

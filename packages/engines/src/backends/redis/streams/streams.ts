@@ -19,7 +19,7 @@ import type {
 import { Notifier } from '../../../runtime/async/notifier.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { parseTagged } from '../../support/format-tag.ts';
-import type { ReleaseSubscription } from '../../support/release-subscription.ts';
+import type { ReleaseSubscription } from '../../support/leases/release-subscription.ts';
 import type { Run } from '../client.ts';
 import { QueueDirectory } from '../queues/directory.ts';
 import type { Script } from '../script.ts';

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { EngineError, invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import { processEnv } from '../../../runtime/process/process-env.ts';
-import { findInstalled, requireFrom } from '../../support/installed.ts';
+import { findInstalled, requireFrom } from '../../support/drivers/installed.ts';
 import { Connection, type SqliteDatabase } from './connection.ts';
 
 /** The connection class of a driver. */

@@ -15,7 +15,7 @@ import {
   type JobTable,
   type JobValues,
 } from '../../queue-model/job-table.ts';
-import type { KeyRange } from '../../support/job-index.ts';
+import type { KeyRange } from '../../support/queues/job-index.ts';
 import type { Sql } from '../driver/connection.ts';
 import { decodeJob, encodeJob, type JobRow } from './job-record.ts';
 

@@ -15,7 +15,7 @@ import { append, payload } from '../../queue-model/journals.ts';
 import { ModelQueues } from '../../queue-model/model-queues.ts';
 import { QueueModel } from '../../queue-model/queue-model.ts';
 import { inStage } from '../../queue-model/reading.ts';
-import { FINISHED_STATES } from '../../support/queue-stages.ts';
+import { FINISHED_STATES } from '../../support/queues/queue-stages.ts';
 import type { Database } from '../access/database.ts';
 import type { Sql, SqliteDatabase } from '../driver/connection.ts';
 import type { Runner } from '../records.ts';

@@ -10,7 +10,7 @@ import { eventOf, type StreamEvent } from '../../stream/events.ts';
 import type { StreamSource } from '../../stream/source.ts';
 import type { Snapshot } from '../../stream/storage/records.ts';
 import { eventsAt, positionBefore, positionsOfKey } from '../../stream/storage/search.ts';
-import { detailsOfThrown } from '../execution/original-errors.ts';
+import { detailsOfThrown } from '../execution/function/original-errors.ts';
 import { type Origin, storable } from '../storage/format.ts';
 import { isAfterOrigin } from './origin.ts';
 import type { Topic } from './topic.ts';

@@ -2,8 +2,8 @@
 import { reasonOf } from '@quorate/patterns/base';
 import type { ClaimedQueueJob, QueueOutcome } from '../../../ports/queue-store.ts';
 import type { Work } from '../../../runtime/handlers/work.ts';
-import type { HeldJob } from '../../queue/attempt.ts';
-import { FINAL_ERROR, type WithFinalError } from '../../queue/hooks.ts';
+import type { HeldJob } from '../../queue/worker/attempt.ts';
+import { FINAL_ERROR, type WithFinalError } from '../../queue/worker/hooks.ts';
 import type { Definition } from '../options.ts';
 import type { RunData } from '../storage/format.ts';
 import { callbackOutcome } from './endings.ts';

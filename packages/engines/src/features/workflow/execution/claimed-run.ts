@@ -1,7 +1,7 @@
 import type { Definition } from '../options.ts';
 import type { RunData } from '../storage/format.ts';
 import type { RunStore } from '../storage/run-store.ts';
-import type { ListsAtClaim } from './lists-at-claim.ts';
+import type { ListsAtClaim } from './journal/lists-at-claim.ts';
 
 /** The run that a worker has claimed. */
 export interface ClaimedRun {

@@ -2,13 +2,13 @@
 import { type WorkflowEffect, workflowCallKey } from '@quorate/patterns/workflow';
 import type { QueueOutcome } from '../../../ports/queue-store.ts';
 import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
-import { RELEASE } from '../../queue/attempt.ts';
-import type { Children, ParentRun } from './children.ts';
-import { cancellationOf, type Defect, type FunctionHost, type StepRequest } from './function-host.ts';
-import type { Journal } from './journal.ts';
-import { recordKept, spawnsLast } from './kept-calls.ts';
+import { RELEASE } from '../../queue/worker/attempt.ts';
+import type { Children, ParentRun } from './children/children.ts';
+import { cancellationOf, type Defect, type FunctionHost, type StepRequest } from './function/function-host.ts';
+import { recordKept, spawnsLast } from './function/kept-calls.ts';
+import type { Journal } from './journal/journal.ts';
 import type { PendingWork } from './pending-work.ts';
-import { StepAttempt, type StepRun } from './steps.ts';
+import { StepAttempt, type StepRun } from './steps/steps.ts';
 
 export type Effect = WorkflowEffect<ErrorDetails>;
 

@@ -7,13 +7,13 @@ import { backoffSeconds } from '../../../runtime/async/retry.ts';
 import { EngineError, invalid, truncate } from '../../../runtime/errors/engine-error.ts';
 import { errorDetailsOf, errorFromDetails } from '../../../runtime/errors/error-details.ts';
 import { Operation } from '../../../runtime/tracing/operation.ts';
-import { FINAL_ERROR, type WithFinalError } from '../../queue/hooks.ts';
+import { FINAL_ERROR, type WithFinalError } from '../../queue/worker/hooks.ts';
 import { VALUE_MAX_BYTES as JOB_MAX_BYTES } from '../../queue-jobs/new-jobs.ts';
 import { failureText, type Outcome, type RunFailure, stuckText } from '../storage/format.ts';
-import { type Defect, describeDefect, type FunctionHost } from './function-host.ts';
-import type { ClaimedRun, Journal } from './journal.ts';
-import { detailsOfThrown, originalOf } from './original-errors.ts';
-import type { Postponed } from './persist.ts';
+import { type Defect, describeDefect, type FunctionHost } from './function/function-host.ts';
+import { detailsOfThrown, originalOf } from './function/original-errors.ts';
+import type { ClaimedRun, Journal } from './journal/journal.ts';
+import type { Postponed } from './journal/persist.ts';
 
 const END = new Operation('workflow.end');
 const STUCK = new Operation('workflow.stuck');

@@ -3,13 +3,13 @@ import type { QueueOutcome } from '../../../ports/queue-store.ts';
 import { isCallbackFailure } from '../../../runtime/errors/classify.ts';
 import { isEngineError } from '../../../runtime/errors/engine-error.ts';
 import { errorDetailsOf } from '../../../runtime/errors/error-details.ts';
-import { type HeldJob, RELEASE } from '../../queue/attempt.ts';
-import { KeyDeadlock } from './children.ts';
+import { type HeldJob, RELEASE } from '../../queue/worker/attempt.ts';
+import { KeyDeadlock } from './children/children.ts';
+import { Orphaned, OrphanInTheWay, orphanOutcome } from './children/family-writes.ts';
 import type { ExecutingRun } from './effects.ts';
 import { callbackOutcome, postponedOutcome } from './endings.ts';
-import { Orphaned, OrphanInTheWay, orphanOutcome } from './family-writes.ts';
+import { isLasting, Postponed } from './journal/persist.ts';
 import { Terminated } from './messages.ts';
-import { isLasting, Postponed } from './persist.ts';
 
 /**
  * Returns the outcome of a claim whose activation has thrown `error`, or undefined if the claim should be left to

@@ -1,14 +1,14 @@
 /** Ends a run. If it leaves signals with `startWith` unreceived, this may begin the next run with the same id. */
 import type { QueueOutcome } from '../../../ports/queue-store.ts';
 import { shown } from '../../../runtime/errors/engine-error.ts';
-import { FINAL_ERROR } from '../../queue/hooks.ts';
-import { RUN_END, type WithRunEnd } from '../../queue/job-stats.ts';
+import { FINAL_ERROR } from '../../queue/worker/hooks.ts';
+import { RUN_END, type WithRunEnd } from '../../queue/worker/job-stats.ts';
 import { type Outcome, type Parent, storedLimits } from '../storage/format.ts';
 import { hasReceivedStart, nextRunText, replacementOf } from '../storage/next-run.ts';
 import { finishedOutcome, warnOfLeftovers } from './endings.ts';
-import type { FunctionHost } from './function-host.ts';
-import type { ClaimedRun, Journal } from './journal.ts';
-import { checkedResult } from './outgoing-values.ts';
+import type { FunctionHost } from './function/function-host.ts';
+import { checkedResult } from './function/outgoing-values.ts';
+import type { ClaimedRun, Journal } from './journal/journal.ts';
 import { endGeneration, restartOutcome } from './restart.ts';
 
 type Run = ClaimedRun & { readonly journal: Journal };

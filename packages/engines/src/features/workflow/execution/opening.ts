@@ -8,12 +8,12 @@ import type { Definition } from '../options.ts';
 import type { WorkflowFunction } from '../scope.ts';
 import { storable } from '../storage/format.ts';
 import type { RunStore } from '../storage/run-store.ts';
-import { checkChild } from './children.ts';
-import { FunctionHost, type Task } from './function-host.ts';
-import type { ClaimedRun, Journal } from './journal.ts';
-import { keptPlacesOf } from './kept-places.ts';
-import { checkedReply } from './outgoing-values.ts';
-import { seedOf } from './random.ts';
+import { checkChild } from './children/children.ts';
+import { FunctionHost, type Task } from './function/function-host.ts';
+import { keptPlacesOf } from './function/kept-places.ts';
+import { checkedReply } from './function/outgoing-values.ts';
+import { seedOf } from './function/random.ts';
+import type { ClaimedRun, Journal } from './journal/journal.ts';
 
 export async function startFunction(
   { definition, store, jobId, data, journal }: ClaimedRun & { readonly journal: Journal },

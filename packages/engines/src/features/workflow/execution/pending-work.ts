@@ -1,8 +1,8 @@
 import type { QueueOutcome } from '../../../ports/queue-store.ts';
 import { postponedOutcome } from './endings.ts';
-import type { ClaimedRun, Journal, Reservation } from './journal.ts';
-import { Postponed } from './persist.ts';
-import type { StepAttempt } from './steps.ts';
+import type { ClaimedRun, Journal, Reservation } from './journal/journal.ts';
+import { Postponed } from './journal/persist.ts';
+import type { StepAttempt } from './steps/steps.ts';
 
 type Run = Pick<ClaimedRun, 'definition' | 'id'> & { readonly journal: Journal };
 

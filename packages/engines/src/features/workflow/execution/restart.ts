@@ -20,8 +20,8 @@ import {
 import { carriedDigests, nextEpochOf, remembered } from '../storage/generations.ts';
 import { copyFor, countRelays, hasReceivedStart, type Succession } from '../storage/next-run.ts';
 import { itemsIn } from '../storage/records.ts';
-import type { FunctionHost } from './function-host.ts';
-import { type ClaimedRun, claimLost, type Journal } from './journal.ts';
+import type { FunctionHost } from './function/function-host.ts';
+import { type ClaimedRun, claimLost, type Journal } from './journal/journal.ts';
 
 const RESTART = new Operation('workflow.restart');
 

@@ -1,7 +1,7 @@
 /** The suspended functions of the runs that a worker has released, so that waking one needs no replay. */
 import { LruMap, type MemoryBudget } from '@quorate/patterns/resilience';
-import type { FunctionHost } from './function-host.ts';
-import type { Journal } from './journal.ts';
+import type { FunctionHost } from './function/function-host.ts';
+import type { Journal } from './journal/journal.ts';
 
 const RUNS_MAX = 1000;
 const SIZE_MAX_BYTES = 64 * 2 ** 20;

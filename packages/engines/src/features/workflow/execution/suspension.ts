@@ -5,10 +5,10 @@ import type { QueueOutcome } from '../../../ports/queue-store.ts';
 import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
 import { clampDuration } from '../../../runtime/validation/arguments.ts';
 import type { Entry } from '../storage/format.ts';
-import type { Children } from './children.ts';
+import type { Children } from './children/children.ts';
 import { reportDefect } from './endings.ts';
-import type { Defect } from './function-host.ts';
-import type { ClaimedRun } from './journal.ts';
+import type { Defect } from './function/function-host.ts';
+import type { ClaimedRun } from './journal/journal.ts';
 import type { RunCache, SuspendedRun } from './run-cache.ts';
 
 /** A parent checks its children this often, in case one has ended without a message. */

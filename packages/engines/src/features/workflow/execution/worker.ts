@@ -5,12 +5,11 @@ import type { QueueOutcome } from '../../../ports/queue-store.ts';
 import type { Declaration, Running } from '../../../runtime/declarations.ts';
 import { CALLER, type Caller } from '../../../runtime/handlers/caller.ts';
 import { stopOnAbort } from '../../../runtime/stop-signal.ts';
-import type { HeldJob } from '../../queue/attempt.ts';
 import { withCompanions } from '../../queue/companions.ts';
 import { callerOfJob } from '../../queue/job-view.ts';
 import { payloadDigestOf } from '../../queue/results.ts';
-import type { QueueWorker } from '../../queue/worker.ts';
-import { ANY_VERSION, completeStart, newestCode } from '../any-version.ts';
+import type { HeldJob } from '../../queue/worker/attempt.ts';
+import type { QueueWorker } from '../../queue/worker/worker.ts';
 import { companionsOf, type StartRun } from '../companions.ts';
 import { Wakers } from '../events/wakers.ts';
 import { Backfills } from '../finding/backfill.ts';
@@ -19,10 +18,11 @@ import type { Definition, WorkflowWorkOptions } from '../options.ts';
 import { FORMAT, REQUESTED_AT, type RunData } from '../storage/format.ts';
 import type { RelayedSignal, RunStore } from '../storage/run-store.ts';
 import { type RelayedStart, relay } from '../storage/signal-relay.ts';
+import { ANY_VERSION, completeStart, newestCode } from '../versions/any-version.ts';
 import { Activation, type WorkerState } from './activation.ts';
 import { identifyRun, runClaim } from './claim-hooks.ts';
 import { RunCache } from './run-cache.ts';
-import { StepLines } from './step-lines.ts';
+import { StepLines } from './steps/step-lines.ts';
 
 const KEEP_MS = 30 * 86_400_000;
 /** The delay with which a worker releases a run whose format is newer than this release of Quorate can read. */

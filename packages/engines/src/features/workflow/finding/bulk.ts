@@ -1,8 +1,8 @@
 /** Cancels or redrives the runs that match a filter. */
 import { type EngineError, invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import { checkFunction } from '../../../runtime/validation/arguments.ts';
+import { applyProposal, checkRedrive, proposalFor } from '../control/redrive.ts';
 import type { WorkflowRedriveOptions } from '../options.ts';
-import { applyProposal, checkRedrive, proposalFor } from '../redrive.ts';
 import { jobIdOf } from '../storage/format.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import { isUnfiltered, queryOf, type WorkflowRunFilter } from './filter.ts';

@@ -3,7 +3,7 @@ import type { JobPhase } from '../../../ports/job-index.ts';
 import type { FinishRange, QueueJobState } from '../../../ports/queue-store.ts';
 import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import { checkName } from '../../../runtime/validation/arguments.ts';
-import { checkReverse, finishRangeOf, timeBoundOf } from '../../queue/finish-range.ts';
+import { checkReverse, finishRangeOf, timeBoundOf } from '../../queue/management/finish-range.ts';
 import { JOB_STATES, type WorkflowRunState, type WorkflowRunSummary } from '../run-info.ts';
 import { keyTerm, tagTerm } from './terms.ts';
 

@@ -3,7 +3,7 @@
  * each finished state in that order, so no further index is needed.
  */
 import type { FinishedJobState, FinishRange, StoredQueueJob } from '../../../ports/queue-store.ts';
-import { FINISHED, PAGE_MAX } from '../../queue/bulk.ts';
+import { FINISHED, PAGE_MAX } from '../../queue/management/bulk.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import { type RunQuery, TIME_DIGITS, timeDigits } from './filter.ts';
 

@@ -5,7 +5,7 @@
  * the jobs of the page that gets farthest in the sort order. So the most selective condition determines the cost.
  */
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
-import { isInRange } from '../../queue/finish-range.ts';
+import { isInRange } from '../../queue/management/finish-range.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import { beyond, type RunQuery, TIME_DIGITS } from './filter.ts';
 import { finishedJobs, finishPositionOf, follows } from './finished-jobs.ts';

@@ -1,8 +1,8 @@
 /** Limits a bulk change to the runs that an operator was shown, for example before confirming it. */
 import type { Context } from '../../../runtime/context.ts';
 import { REQUEST_TIMEOUT_MS } from '../../../runtime/intercept.ts';
-import { PAGE_MAX } from '../../queue/bulk.ts';
-import type { Seen } from '../../queue/seen-jobs.ts';
+import { PAGE_MAX } from '../../queue/management/bulk.ts';
+import type { Seen } from '../../queue/management/seen-jobs.ts';
 import { WorkflowRuns } from '../runs.ts';
 import { Backfills } from './backfill.ts';
 import { deleteRuns } from './deletion.ts';

@@ -1,5 +1,5 @@
 /** Runs a program on a deployment, sends its inputs, and collects what has happened. */
-import { hasEnded } from '../../../backends/support/queue-stages.ts';
+import { hasEnded } from '../../../backends/support/queues/queue-stages.ts';
 import { sleep } from '../../../runtime/async/time.ts';
 import type { Deployment } from './deployment.fixture.ts';
 import { Disagreement, type Life, REQUEST, ROOT_ID } from './observation.fixture.ts';

@@ -20,8 +20,8 @@ import { REQUEST_TIMEOUT_MS } from '../../../runtime/intercept.ts';
 import { randomId } from '../../../runtime/random-id.ts';
 import type { Reading } from '../../../runtime/values/values.ts';
 import { Announcements } from '../../queue/announcements.ts';
+import { isSeen, type Seen } from '../../queue/management/seen-jobs.ts';
 import { Queue } from '../../queue/queue.ts';
-import { isSeen, type Seen } from '../../queue/seen-jobs.ts';
 import { DeadlineTimers } from './deadline-jobs.ts';
 import { FirstSignals } from './first-signals.ts';
 import {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { memory } from '../../../backends/memory/index.ts';
-import { claimOf } from '../../../conformance/request-claim.ts';
+import { claimOf } from '../../../conformance/coordination/request-claim.ts';
 import type { Coordinator } from '../../../coordinator.ts';
 import { fingerprintOf } from '../../../runtime/fingerprint.ts';
 import { admit } from './admission.ts';

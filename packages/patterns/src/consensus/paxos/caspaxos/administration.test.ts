@@ -17,7 +17,7 @@ import {
   type MembershipChangeInput,
   shrinkSteps,
 } from './membership-change.ts';
-import { showRegisterMessage } from './messages.fixture.ts';
+import { showRegisterMessage } from './simulation/messages.fixture.ts';
 
 const node = NodeId.of;
 const at = (round: number): Ballot => ({ round, node: node(1) });

@@ -30,7 +30,7 @@ export type MembershipStep =
  * Returns the steps that add an acceptor to `current`, which must be a majority configuration.
  *
  * A reference implementation: no Quorate feature uses it. For the same problem in production, see
- * packages/cluster/src/raft/changes.ts.
+ * packages/cluster/src/raft/requests/changes.ts.
  */
 export function growthSteps(current: RegisterConfiguration, acceptor: NodeId): MembershipStep[] {
   const before = membersOf(current);

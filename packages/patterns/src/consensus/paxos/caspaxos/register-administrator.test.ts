@@ -4,8 +4,8 @@ import { Deferred, FakeTime, settle } from '../../../resilience/world.fixture.ts
 import { type Ballot, NodeId } from '../ballot.ts';
 import { majorityConfiguration } from './configuration.ts';
 import { growthSteps } from './membership-change.ts';
-import { showRegisterMessage } from './messages.fixture.ts';
 import { RegisterAdministrator } from './register-administrator.ts';
+import { showRegisterMessage } from './simulation/messages.fixture.ts';
 import { ballotOf as b } from './solo.fixture.ts';
 
 const [one, two, acceptor] = [1, 2, 11].map(NodeId.of) as [NodeId, NodeId, NodeId];

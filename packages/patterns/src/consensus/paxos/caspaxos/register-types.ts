@@ -1,6 +1,6 @@
 /** The options, inputs and effects of a register proposer: the contract between the kernel and its driver. */
 import type { Instant, RandomNumber } from '../../../base/index.ts';
-import type { BackoffOptions } from '../../../resilience/backoff.ts';
+import type { BackoffOptions } from '../../../resilience/retries/backoff.ts';
 import type { Accepted, Ballot, NodeId } from '../ballot.ts';
 import type { Rounds } from '../rounds.ts';
 import type { SendEffect } from '../send-effect.ts';

@@ -4,13 +4,13 @@ import { FakeTime } from '../../../resilience/world.fixture.ts';
 import { seeded } from '../../../testing/random.fixture.ts';
 import { NodeId } from '../ballot.ts';
 import { majorityConfiguration } from './configuration.ts';
+import { newRegisterProposer } from './proposer/register-proposer.ts';
 import type { RegisterWrite } from './register-acceptor.ts';
 import { RegisterAdministrator } from './register-administrator.ts';
-import { newRegisterProposer } from './register-proposer.ts';
 import { RegisterServer } from './register-server.ts';
 import type { RegisterProposerRecord } from './register-types.ts';
 import { Registers, type RegistersOptions } from './registers.ts';
-import { registerAcceptorIds } from './world.fixture.ts';
+import { registerAcceptorIds } from './simulation/world.fixture.ts';
 
 export const ids = registerAcceptorIds(4);
 export const members = ids.slice(0, 3);

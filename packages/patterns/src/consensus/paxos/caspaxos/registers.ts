@@ -11,8 +11,8 @@ import type { NodeId } from '../ballot.ts';
 import type { RegisterConfiguration } from './configuration.ts';
 import { DurableOutbox } from './durable-outbox.ts';
 import type { CollectorResponse, ConfigureResponse, RegisterRequest, Tombstone } from './messages.ts';
+import { RegisterProposer, restartedRegisterProposer } from './proposer/register-proposer.ts';
 import { RegisterError } from './register-error.ts';
-import { RegisterProposer, restartedRegisterProposer } from './register-proposer.ts';
 import type {
   Reach,
   RegisterProposerEffect,

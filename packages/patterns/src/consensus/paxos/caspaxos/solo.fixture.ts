@@ -3,9 +3,7 @@ import { Instant } from '../../../base/index.ts';
 import { type Ballot, NodeId, showBallot } from '../ballot.ts';
 import { outOf } from '../steps.fixture.ts';
 import { majorityConfiguration, type RegisterConfiguration } from './configuration.ts';
-import type { Operation } from './history.fixture.ts';
-import { apply } from './history.fixture.ts';
-import { showRegisterMessage } from './messages.fixture.ts';
+import { newRegisterProposer, RegisterProposer, restartedRegisterProposer } from './proposer/register-proposer.ts';
 import {
   RegisterAcceptor,
   type RegisterAcceptorEffect,
@@ -14,7 +12,6 @@ import {
   type RegisterAcceptorRestart,
   type RegisterWrite,
 } from './register-acceptor.ts';
-import { newRegisterProposer, RegisterProposer, restartedRegisterProposer } from './register-proposer.ts';
 import type {
   Reach,
   RegisterProposerEffect,
@@ -22,7 +19,10 @@ import type {
   RegisterProposerOptions,
   RegisterProposerRecord,
 } from './register-types.ts';
-import { registerAcceptorIds } from './world.fixture.ts';
+import type { Operation } from './simulation/history.fixture.ts';
+import { apply } from './simulation/history.fixture.ts';
+import { showRegisterMessage } from './simulation/messages.fixture.ts';
+import { registerAcceptorIds } from './simulation/world.fixture.ts';
 
 export const ACCEPTORS: readonly NodeId[] = registerAcceptorIds(3);
 

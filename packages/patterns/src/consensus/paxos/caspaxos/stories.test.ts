@@ -8,10 +8,10 @@ import { describe, expect, test } from 'vitest';
 import { sameBallot } from '../ballot.ts';
 import { expectGolden, titlesIn } from '../story.fixture.ts';
 import type { CollectionStep } from './garbage-collection.ts';
-import type { Operation } from './history.fixture.ts';
-import type { RegisterSystem } from './register-system.fixture.ts';
-import { growing } from './systems.fixture.ts';
-import { followRegisters } from './world.fixture.ts';
+import type { Operation } from './simulation/history.fixture.ts';
+import type { RegisterSystem } from './simulation/register-system.fixture.ts';
+import { growing } from './simulation/systems.fixture.ts';
+import { followRegisters } from './simulation/world.fixture.ts';
 
 const append = (token: string): Operation => ({ kind: 'append', token });
 const remove: Operation = { kind: 'delete' };

@@ -1,7 +1,7 @@
 /** The options, inputs and effects of a Multi-Paxos replica: the contract between the kernel and its driver. */
 import type { Instant, RandomNumber } from '../../../base/index.ts';
 import type { QuorumSystem } from '../../../quorum/index.ts';
-import type { BackoffOptions } from '../../../resilience/backoff.ts';
+import type { BackoffOptions } from '../../../resilience/retries/backoff.ts';
 import type { Ballot, NodeId } from '../ballot.ts';
 import type { Rounds } from '../rounds.ts';
 import type { SendEffect } from '../send-effect.ts';

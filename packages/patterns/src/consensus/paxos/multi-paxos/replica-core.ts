@@ -2,7 +2,7 @@
 
 import { assert, Instant } from '../../../base/index.ts';
 import { expectTime } from '../../../base/numbers.ts';
-import { Backoff } from '../../../resilience/backoff.ts';
+import { Backoff } from '../../../resilience/retries/backoff.ts';
 import { type Ballot, compareBallots, type NodeId } from '../ballot.ts';
 import { type Rounds, roundsBeyond, takeRound } from '../rounds.ts';
 import type { MultiPaxosMessage, SlotEntry } from './messages.ts';

@@ -6,7 +6,7 @@
 import { Instant } from '../../../base/index.ts';
 import { FlexibleQuorum } from '../../../quorum/index.ts';
 import { SeededRandom } from '../../../testing/random.fixture.ts';
-import { EventQueue } from '../../raft/event-queue.fixture.ts';
+import { EventQueue } from '../../raft/simulation/event-queue.fixture.ts';
 import { NodeId } from '../ballot.ts';
 import { SlowDisk } from '../slow-disk.fixture.ts';
 import type { Entry, MultiPaxosMessage, SlotEntry } from './messages.ts';

@@ -19,7 +19,7 @@
 import { assert, Instant, type RandomNumber } from '../../../base/index.ts';
 import { expectTime } from '../../../base/numbers.ts';
 import type { QuorumSystem } from '../../../quorum/index.ts';
-import { Backoff, type BackoffOptions } from '../../../resilience/backoff.ts';
+import { Backoff, type BackoffOptions } from '../../../resilience/retries/backoff.ts';
 import { type Accepted, type Ballot, type NodeId, sameBallot } from '../ballot.ts';
 import { type Rounds, roundsAfterRestart, roundsBeyond, takeRound } from '../rounds.ts';
 import { PaxosRules } from '../rules.ts';

@@ -6,7 +6,7 @@
  * and observes only the requests that have a listener.
  */
 import type { IncomingMessage } from 'node:http';
-import { lacksField } from '../../../../backends/support/driver-versions.ts';
+import { lacksField } from '../../../../backends/support/drivers/driver-versions.ts';
 
 /** Registered symbols, so that several copies of this package share one wrapper. */
 const LISTENERS: unique symbol = Symbol.for('quorate.express.errorListeners');

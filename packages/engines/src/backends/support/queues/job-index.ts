@@ -1,0 +1,51 @@
+/** The index of jobs as sorted keys of the form `<term>/<position>`. A phase is the term `#<phase>`. */
+import type { JobIndexEntry, JobIndexSearch, JobPhase } from '../../../ports/job-index.ts';
+import type { QueueOutcome } from '../../../ports/queue-store.ts';
+import { isFinished } from './queue-stages.ts';
+
+/** Why a cancelled job has a result. */
+export type JobEnding = 'failed' | 'cancelled';
+
+export function endingOf(outcome: QueueOutcome): JobEnding | undefined {
+  if (outcome.kind !== 'complete' || outcome.isAbandoned !== true) return undefined;
+  return outcome.hasFailed === true ? 'failed' : 'cancelled';
+}
+
+export const endingIn = (phase: JobPhase): JobEnding | undefined =>
+  phase === 'failed' || phase === 'cancelled' ? phase : undefined;
+
+/** Whether the jobs in this phase have the state `cancelled`. */
+export const isCancelled = (phase: JobPhase): boolean => phase === 'terminated' || endingIn(phase) !== undefined;
+
+export function phaseOf(stage: string, ending: JobEnding | undefined): JobPhase {
+  if (stage === 'cancelled') return ending ?? 'terminated';
+  return isFinished(stage) ? stage : 'open';
+}
+
+/** Stores keep the terms of a job as one text. */
+export const termsText = (terms: readonly string[] | undefined): string | undefined => terms?.join(' ');
+
+export const entryOf = (terms: string, phase: JobPhase, position: string): JobIndexEntry => ({
+  terms: terms.split(' '),
+  phase,
+  position,
+});
+
+export const keysOf = ({ terms, phase, position }: JobIndexEntry): string[] =>
+  [`#${phase}`, ...terms].map((term) => `${term}/${position}`);
+
+export const positionIn = (key: string): string => key.slice(key.lastIndexOf('/') + 1);
+
+/** The keys from `from` up to, but not including, `to`. */
+export interface KeyRange {
+  readonly from: string;
+  readonly to: string;
+  readonly isReversed: boolean;
+}
+
+export function keyRangeOf(search: JobIndexSearch): KeyRange {
+  if ('prefix' in search) return { from: search.prefix, to: `${search.prefix}~`, isReversed: false };
+  const { after = '', before = '~', isReversed } = search;
+  const term = 'phase' in search ? `#${search.phase}` : search.term;
+  return { from: `${term}/${after}!`, to: `${term}/${before}`, isReversed };
+}

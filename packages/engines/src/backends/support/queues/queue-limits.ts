@@ -1,0 +1,32 @@
+/** The bounds that all queue stores put on one request. */
+import { EngineError, invalid, shown } from '../../../runtime/errors/engine-error.ts';
+
+/** The most jobs in one claim. */
+export const CLAIM_MAX = 1000;
+/** The size limit of all jobs in one claim, or in one page of a listing. The first job may exceed it. */
+export const CLAIM_MAX_BYTES: number = 16 * 2 ** 20;
+/** The most jobs that `maintain` handles for each of its tasks. */
+export const MAINTAIN_MAX = 1000;
+
+/**
+ * One call of `maintain` or `purge` stops deleting jobs once their journals, inboxes and outputs add up to this many
+ * records.
+ */
+export const DELETED_RECORDS_MAX = 5000;
+/** Like `DELETED_RECORDS_MAX`, for the SQL stores. It is higher, because a deletion does not block other clients. */
+export const DELETED_ROWS_MAX = 50_000;
+
+export const jobStopping = (): EngineError =>
+  new EngineError(
+    'refused',
+    'a job with this id has been cancelled, but its handler is still running: add it again when that has stopped',
+    { reason: 'job-stopping', outcome: 'not-applied' },
+  );
+
+export const invalidCursor = (cursor: string | undefined): EngineError =>
+  invalid(`cursor must be the "next" value that list() returned, not ${shown(cursor)}`);
+
+export function checkCursor(cursor: string | undefined, form: RegExp): string | undefined {
+  if (cursor === undefined || form.test(cursor)) return cursor;
+  throw invalidCursor(cursor);
+}

@@ -1,0 +1,48 @@
+/** Recognises the commonest requests to a queue, for which the stores have short paths. */
+import type { NewQueueJob, QueueSettlement } from '../../../ports/queue-store.ts';
+import type { EveryField } from '../every-field.ts';
+
+const STORED = undefined;
+
+/**
+ * For each field of a job, either `STORED` if the short paths store it, or a test that the job does not use it. The
+ * type requires an entry for each new field, which the short paths would otherwise drop silently.
+ */
+const IS_UNUSED: Record<keyof NewQueueJob, ((job: NewQueueJob) => boolean) | typeof STORED> = {
+  id: STORED,
+  data: STORED,
+  options: STORED,
+  priority: STORED,
+  isNamed: (job) => job.isNamed !== true,
+  replacesCancelled: (job) => job.replacesCancelled !== true,
+  fingerprint: (job) => job.fingerprint === undefined,
+  version: (job) => job.version === undefined,
+  delayMs: (job) => job.delayMs === 0,
+  runAtMs: (job) => job.runAtMs === undefined,
+  key: (job) => job.key === undefined,
+  keyConcurrentMax: (job) => job.key === undefined,
+  dedupeKey: (job) => job.dedupeKey === undefined,
+  replaces: (job) => job.dedupeKey === undefined,
+  waitMaxMs: (job) => job.dedupeKey === undefined,
+  terms: (job) => job.terms === undefined,
+};
+const TESTS = Object.values(IS_UNUSED).filter((test) => test !== STORED);
+
+/** Whether a job needs only its id, payload, options and priority to be stored. */
+export const isPlainJob = (job: NewQueueJob): boolean => TESTS.every((isUnused) => isUnused(job));
+
+export const isOnePlainJob = (jobs: readonly NewQueueJob[]): boolean => jobs.length === 1 && isPlainJob(jobs[0]!);
+
+/** The fields of a completion that the short paths either handle or can safely ignore. */
+type BareField = 'kind' | 'id' | 'claimId' | 'isPinned' | 'isDiscarded' | 'hasFailed' | 'payloadDigest';
+type Completion = Extract<QueueSettlement, { kind: 'complete' }>;
+
+/** Whether the settlement completes its job, and stores nothing else. */
+export const isBareCompletion = (settlement: QueueSettlement): boolean =>
+  settlement.kind === 'complete' && storesNothing(settlement);
+
+const storesNothing = (
+  completion: EveryField<Completion, BareField | 'isAbandoned' | 'result' | 'progress' | 'options' | 'follows'>,
+): boolean =>
+  completion.isAbandoned !== true &&
+  (completion.result ?? completion.progress ?? completion.options ?? completion.follows) === undefined;

@@ -1,0 +1,33 @@
+/** Validates and applies the filters on the time at which a job or a run has finished. */
+import type { FinishRange, StoredQueueJob } from '../../../ports/queue-store.ts';
+import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
+import type { QueueListFilter } from '../options.ts';
+
+/** Far in the future, and within the range of every store's timestamps. */
+const TIME_MAX_MS = 2 ** 47;
+
+export function timeBoundOf(what: string, time: Date | undefined): number | undefined {
+  if (time === undefined) return undefined;
+  if (!(time instanceof Date) || Number.isNaN(time.getTime()))
+    throw invalid(`${what} must be a valid Date, not ${shown(time)}`);
+  return Math.min(Math.max(0, time.getTime()), TIME_MAX_MS);
+}
+
+/** Returns undefined if neither bound is set. */
+export function finishRangeOf(
+  filter: Pick<QueueListFilter, 'finishedSince' | 'finishedUntil'>,
+): FinishRange | undefined {
+  const sinceMs = timeBoundOf('finishedSince', filter.finishedSince);
+  const untilMs = timeBoundOf('finishedUntil', filter.finishedUntil);
+  return (sinceMs ?? untilMs) === undefined ? undefined : { sinceMs, untilMs };
+}
+
+export function checkReverse(reverse: boolean = false): boolean {
+  if (typeof reverse === 'boolean') return reverse;
+  throw invalid(`reverse must be true or false, not ${shown(reverse)}`);
+}
+
+export const isInRange = (
+  { sinceMs = 0, untilMs = Number.POSITIVE_INFINITY }: FinishRange,
+  { finishedAtMs }: StoredQueueJob,
+): boolean => finishedAtMs !== undefined && finishedAtMs >= sinceMs && finishedAtMs < untilMs;

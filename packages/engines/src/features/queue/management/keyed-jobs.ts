@@ -1,0 +1,139 @@
+/** Finds the unfinished jobs and the dead letters of one key, and the dead letters of one dedupe key. */
+import type { FinishRange, KeyedJobs, QueueJobState, QueueStore, StoredQueueJob } from '../../../ports/queue-store.ts';
+import { invalid } from '../../../runtime/errors/engine-error.ts';
+import { checkName } from '../../../runtime/validation/arguments.ts';
+import { storedDedupeKeyOf } from '../../queue-jobs/debounce-keys.ts';
+import { optionsIn } from '../../queue-jobs/new-jobs.ts';
+import { isInRange } from './finish-range.ts';
+
+export const UNFINISHED: readonly QueueJobState[] = ['delayed', 'waiting', 'running'];
+
+/** The states that can be listed by key. */
+export const KEYED_STATES: readonly QueueJobState[] = [...UNFINISHED, 'dead'];
+
+const SCAN_PAGE = 1000;
+
+/** The most jobs in a page that may include large payloads or results, which can have 1 MiB each. */
+const LARGE_JOBS_MAX = 100;
+
+export interface Target {
+  readonly name: string;
+  readonly store: Omit<QueueStore, 'add' | 'completeWithin'>;
+  request<T>(send: () => Promise<T>): Promise<T>;
+}
+
+/** Selects jobs by either a key or a dedupe key. */
+export type Selection = { readonly key?: string | undefined; readonly dedupeKey?: string | undefined };
+
+/** Validates the `key` or `dedupeKey` option of a call on the jobs in `state`. Returns undefined if neither is set. */
+export function selectionOf({ key, dedupeKey }: Selection, state: QueueJobState): Selection | undefined {
+  if (dedupeKey === undefined) return key === undefined ? undefined : { key: checkName(key, 'key') };
+  if (key !== undefined || state !== 'dead') throw invalid('dedupeKey selects only dead letters, and without a key');
+  return { dedupeKey: checkName(dedupeKey, 'dedupeKey') };
+}
+
+function isSelected(job: StoredQueueJob, { key, dedupeKey }: Selection): boolean {
+  if (dedupeKey === undefined) return job.key === key;
+  const stored = optionsIn(job.options).dedupeKey;
+  return stored !== undefined && (stored === dedupeKey || stored === storedDedupeKeyOf(dedupeKey, job.key));
+}
+
+/**
+ * Returns a page of the ids of the selected dead letters if `isDead` is set, and otherwise of the selected unfinished
+ * jobs.
+ */
+async function keyedPage(
+  { name, store, request }: Target,
+  filter: Selection & { readonly isDead: boolean },
+  limit: number,
+  cursor: string | undefined,
+): Promise<KeyedJobs> {
+  const { key, isDead } = filter;
+  const method = isDead ? 'listDeadOfKey' : 'listKey';
+  if (key !== undefined) return request(() => store[method](name, key, limit, cursor));
+  // Dedupe keys have no index, so the jobs are read state by state.
+  const states = isDead ? (['dead'] as const) : UNFINISHED;
+  const part = Number(cursor?.[0] ?? 0);
+  const { jobs, next } = await request(() => store.list(name, states[part]!, limit, cursor?.slice(1) || undefined, 0));
+  const following = part + 1 < states.length ? `${part + 1}` : undefined;
+  return {
+    ids: jobs.filter((job) => isSelected(job, filter)).map(({ id }) => id),
+    next: next ? part + next : following,
+  };
+}
+
+/** Returns the ids on all pages of `keyedPage`, each once. */
+export async function keyedIds(target: Target, filter: Parameters<typeof keyedPage>[1]): Promise<string[]> {
+  const found = new Set<string>();
+  let cursor: string | undefined;
+  do {
+    const page = await keyedPage(target, filter, SCAN_PAGE, cursor);
+    for (const id of page.ids) found.add(id);
+    cursor = page.next;
+  } while (cursor !== undefined);
+  return [...found];
+}
+
+/** Yields the jobs of a state in pages, without their payloads and results. */
+async function* pagesOf(
+  { name, store, request }: Target,
+  state: QueueJobState,
+): AsyncGenerator<readonly StoredQueueJob[]> {
+  let cursor: string | undefined;
+  do {
+    const page = await request(() => store.list(name, state, SCAN_PAGE, cursor, 0));
+    yield page.jobs;
+    cursor = page.next;
+  } while (cursor !== undefined);
+}
+
+/**
+ * Whether the queue has jobs that are running, or that will start without an operator's action. False if it is paused.
+ */
+export async function hasJobsToWaitFor(target: Target): Promise<boolean> {
+  const { name, store, request } = target;
+  const { waiting, delayed, running, dead, isPaused } = await request(() => store.counts(name, 1));
+  if (isPaused || waiting + delayed + running === 0) return false;
+  return delayed + running > 0 || dead === 0 || !(await areAllHeld(target));
+}
+
+/** Whether every waiting job is blocked by a dead letter that holds its ordered key. */
+async function areAllHeld(target: Target): Promise<boolean> {
+  const held = new Set<string | undefined>();
+  for await (const jobs of pagesOf(target, 'dead')) for (const { key, holdsKey } of jobs) if (holdsKey) held.add(key);
+  if (held.size === 0) return false;
+  for await (const jobs of pagesOf(target, 'waiting')) if (jobs.some(({ key }) => !held.has(key))) return false;
+  return true;
+}
+
+/** Reads the jobs with these ids, in order. Returns those that match the filter's key or dedupe key, and its states. */
+export async function readKeyed(
+  { name, store, request }: Target,
+  filter: Selection & { readonly states: readonly QueueJobState[] },
+  ids: readonly string[],
+  valueMaxBytes: number | undefined,
+): Promise<StoredQueueJob[]> {
+  if (ids.length === 0) return [];
+  const found = new Map((await request(() => store.get(name, ids, valueMaxBytes))).map((job) => [job.id, job]));
+  return [...new Set(ids)]
+    .flatMap((id) => found.get(id) ?? [])
+    .filter((job) => isSelected(job, filter) && filter.states.includes(job.state));
+}
+
+/** Like `QueueStore.list`, for one key. */
+export async function listKeyed(
+  target: Target,
+  filter: Selection & { readonly state: QueueJobState; readonly range?: FinishRange | undefined },
+  page: { readonly limit: number; readonly cursor: string | undefined; readonly valueMaxBytes: number | undefined },
+): Promise<{ readonly jobs: readonly StoredQueueJob[]; readonly next: string | undefined }> {
+  const { state, range } = filter;
+  const { valueMaxBytes } = page;
+  const limit = (valueMaxBytes ?? Infinity) > 65_536 ? Math.min(page.limit, LARGE_JOBS_MAX) : page.limit;
+  for (let { cursor } = page; ;) {
+    const { ids, next } = await keyedPage(target, { ...filter, isDead: state === 'dead' }, limit, cursor);
+    const found = await readKeyed(target, { ...filter, states: [state] }, ids, valueMaxBytes);
+    const jobs = found.filter((job) => range === undefined || isInRange(range, job));
+    if (jobs.length > 0 || next === undefined) return { jobs, next };
+    cursor = next;
+  }
+}

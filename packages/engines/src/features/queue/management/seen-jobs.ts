@@ -1,0 +1,87 @@
+/**
+ * Applies a dashboard action only to the jobs that the operator saw, and not to jobs that arrived later. See
+ * docs/decisions/0059-dashboard-actions-and-problems.md.
+ */
+
+import { type JobCondition, meets } from '../../../ports/job-condition.ts';
+import type { FinishRange, StoredQueueJob } from '../../../ports/queue-store.ts';
+import { withTimeout } from '../../../runtime/async/time.ts';
+import type { Context } from '../../../runtime/context.ts';
+import { REQUEST_TIMEOUT_MS } from '../../../runtime/intercept.ts';
+import { queueStoreOf } from '../../queue-jobs/store.ts';
+import type { QueueListFilter } from '../options.ts';
+import { BulkChange, type BulkTarget, PAGE_MAX } from './bulk.ts';
+import { finishRangeOf } from './finish-range.ts';
+import { storeKeepMs } from './retention.ts';
+
+/** Selects jobs or runs. The store checks the condition in the write that changes each of them. */
+export interface Seen {
+  readonly condition: JobCondition;
+  /**
+   * The stored ids of the jobs that were seen. A cut-off time in `condition` cannot replace this list, because no store
+   * records when a job has entered an unfinished state.
+   */
+  readonly ids?: ReadonlySet<string> | undefined;
+}
+
+export const isSeen = (job: StoredQueueJob, { condition, ids }: Seen): boolean =>
+  meets(job, condition) && (ids?.has(job.id) ?? true);
+
+export type JobChange = 'cancel' | 'redrive' | 'delete';
+
+/** The jobs of one queue that meet a condition. */
+export class SeenJobs {
+  readonly #target: BulkTarget;
+  readonly #seen: Seen;
+  readonly #range: FinishRange | undefined;
+
+  /**
+   * @param period Selects finished jobs by their finish time. It only filters the listing: a job that has finished
+   * again since the operator saw it is excluded by `seen.condition`.
+   */
+  constructor(context: Context<unknown>, queue: string, seen: Seen, period: QueueListFilter = {}) {
+    this.#range = finishRangeOf(period);
+    this.#target = targetOf(context, queue);
+    this.#seen = seen;
+  }
+
+  /** Yields the stored ids of the selected jobs, in pages. A page may be empty. */
+  async *ids(): AsyncGenerator<readonly string[], void> {
+    const { condition, ids } = this.#seen;
+    if (ids === undefined)
+      for (const state of condition.states)
+        yield* new BulkChange(this.#target, {}).idsIn(state, condition, this.#range);
+    else for (const left = [...ids]; left.length > 0;) yield left.splice(0, PAGE_MAX);
+  }
+
+  /** Changes the selected jobs page by page, and yields the number of jobs changed in each page. */
+  async *change(change: JobChange): AsyncGenerator<number, void> {
+    const { name, store, request } = this.#target;
+    const { condition } = this.#seen;
+    const send = (ids: readonly string[]): Promise<number> =>
+      change === 'redrive' ? store.redrive(name, ids, condition) : store[change]!(name, ids, undefined, condition);
+    for await (const ids of this.ids()) yield ids.length === 0 ? 0 : await request(() => send(ids));
+  }
+}
+
+/** Like `Queue.deleteAll`, but keeps the schedules and the jobs that were added after `untilMs`. */
+export async function deleteJobsAddedUntil(
+  context: Context<unknown>,
+  queue: string,
+  untilMs: number,
+  waitMaxMs: number,
+): Promise<{ readonly deleted: number; readonly isEmpty: boolean }> {
+  const target = targetOf(context, queue);
+  const bulk = new BulkChange(target, {});
+  const deleted = await bulk.deleteAll(waitMaxMs, untilMs);
+  const isEmpty = await bulk.isEmpty();
+  if (isEmpty) await target.request(() => storeKeepMs(context.backend.records, queue, undefined));
+  return { deleted, isEmpty };
+}
+
+function targetOf(context: Context<unknown>, name: string): BulkTarget {
+  const { env, limiters } = context;
+  const request: BulkTarget['request'] = (send) =>
+    limiters.calls('queue').run(() => withTimeout(env, REQUEST_TIMEOUT_MS, `request for queue ${name}`, send));
+  return { env, name, store: queueStoreOf(context), request };
+}

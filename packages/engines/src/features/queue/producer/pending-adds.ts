@@ -1,0 +1,75 @@
+/** The calls of `add()` and `addMany()` that one coordinator has in flight. */
+
+import { reasonOf } from '@quorate/patterns/base';
+import type { NewQueueJob } from '../../../ports/queue-store.ts';
+import type { Context } from '../../../runtime/context.ts';
+import { isTransient } from '../../../runtime/errors/classify.ts';
+import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import type { PendingCalls } from '../../../runtime/limiter/pending-calls.ts';
+
+/** Resolves when a call has ended: with its error if that was transient, and otherwise with undefined. */
+type Ending = Promise<unknown>;
+
+/**
+ * Returns the names of the sequences that `jobs` belong to. A sequence is a set of jobs that must be added in order:
+ * those of one ordered key, or those of one debounce, where the last job wins.
+ */
+export function sequencesOf(queue: string, jobs: readonly NewQueueJob[]): string[] {
+  const sequences = new Set<string>();
+  for (const { key, keyConcurrentMax, dedupeKey, replaces } of jobs) {
+    if (key !== undefined && keyConcurrentMax === 1) sequences.add(`key\0${queue}\0${key}`);
+    if (replaces) sequences.add(`debounce\0${queue}\0${dedupeKey}`);
+  }
+  return [...sequences];
+}
+
+/**
+ * Runs the calls that share an ordered key or a debounce one after another. Concurrent requests could overtake each
+ * other, on different connections of a pool or when they are retried.
+ */
+export class PendingAdds {
+  readonly #all = new Set<Ending>();
+  readonly #lastBySequence = new Map<string, Ending>();
+  readonly #calls: PendingCalls;
+
+  constructor({ shutdown, pendingCalls }: Context<unknown>) {
+    this.#calls = pendingCalls;
+    shutdown.join({ flush: () => (this.#all.size === 0 ? undefined : Promise.all(this.#all)) });
+  }
+
+  /** Calls `add` after all earlier calls that share one of the `sequences`. Throws if too many are pending. */
+  run<T>(jobs: readonly NewQueueJob[], sequences: readonly string[], add: () => Promise<T>): Promise<T> {
+    const length = jobs.reduce((sum, { data }) => sum + data.length, 0);
+    this.#calls.enter(length);
+    const earlier = sequences.flatMap((sequence) => this.#lastBySequence.get(sequence) ?? []);
+    let outage: unknown;
+    const result =
+      earlier.length === 0
+        ? add()
+        : Promise.all(earlier).then((errors) => {
+            // If an earlier call has failed with a transient error, this call fails without being sent. Otherwise each
+            // waiting call would use up its own retries in turn, and calls would pile up during an outage.
+            outage = errors.find((error) => error !== undefined);
+            return outage === undefined ? add() : Promise.reject(notSent(outage));
+          });
+    const end = (error: unknown): unknown => {
+      this.#all.delete(ending);
+      this.#calls.leave(length);
+      for (const sequence of sequences)
+        if (this.#lastBySequence.get(sequence) === ending) this.#lastBySequence.delete(sequence);
+      return error;
+    };
+    const ending: Ending = result.then(
+      () => end(undefined),
+      (error: unknown) => end(outage ?? (error instanceof EngineError && isTransient(error) ? error : undefined)),
+    );
+    this.#all.add(ending);
+    for (const sequence of sequences) this.#lastBySequence.set(sequence, ending);
+    return result;
+  }
+}
+
+function notSent(cause: unknown): EngineError {
+  const message = `nothing was added, because an earlier call with the same key has failed: ${reasonOf(cause)}`;
+  return new EngineError('unavailable', message, { outcome: 'not-applied', cause });
+}

@@ -1,0 +1,392 @@
+/**
+ * The jobs that one worker has claimed. Each moves through these stages, and its claim is renewed in all of them:
+ *
+ *     prefetched → running → ended (its settlement is unconfirmed) → forgotten
+ *
+ * A job that may be crashing its workers is `isolating` instead of prefetched, until no other work is running.
+ *
+ * One timer checks the deadlines of all jobs, so a short job needs neither its own timer nor a renewal.
+ */
+import { Instant } from '@quorate/patterns/base';
+import { type QueueOutcome, SUSPECT_CRASHES } from '../../../ports/queue-store.ts';
+import { withTimeout } from '../../../runtime/async/time.ts';
+import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import type { IsolatedTurn } from '../../../runtime/handlers/suspects.ts';
+import { REQUEST_TIMEOUT_MS } from '../../../runtime/intercept.ts';
+import { cancellation } from '../results.ts';
+import { type Attempt, RELEASE, type WorkerConfig } from './attempt.ts';
+import { Batch } from './batch.ts';
+import { isCulprit, needsIsolation, nextNote, roundsOf } from './crashes.ts';
+import { Prefetch } from './prefetch.ts';
+
+const TICK_MAX_MS = 100;
+/** A prefetched job that has not started after this time is released, because another worker may be idle. */
+const PREFETCHED_MAX_MS = 500;
+
+/** One call of the handler. It counts towards `concurrentMax` until all its jobs have ended. */
+interface Call {
+  jobsLeft: number;
+  /** The right to run, from `Suspects.tryEnter`. Disposing of it reports the end of the call. */
+  readonly turn: Disposable | undefined;
+}
+
+/**
+ * A suspect's attempt that runs in isolation. The isolation lasts until the store has confirmed the attempt's outcome.
+ */
+interface Isolated<Tx> {
+  readonly attempt: Attempt<Tx>;
+  readonly turn: IsolatedTurn;
+}
+
+export class ClaimedJobs<Tx> {
+  /** The worker sends these outcomes, and calls `forget` for each when the store has confirmed it. */
+  readonly ended: Map<Attempt<Tx>, QueueOutcome> = new Map();
+  readonly #prefetched = new Set<Attempt<Tx>>();
+  /**
+   * A single iterator over `#prefetched`, which is reused and never advanced past the end. A new iterator for each job
+   * would have to skip the set's deleted entries again.
+   */
+  readonly #nextPrefetched = this.#prefetched.values();
+  readonly #isolating = new Set<Attempt<Tx>>();
+  readonly #running = new Map<Attempt<Tx>, Call>();
+  readonly #prefetch: Prefetch;
+  readonly #config: WorkerConfig<Tx>;
+  readonly #onChange: () => void;
+  readonly #onRoom: () => void;
+  readonly #tickMs: number;
+  /**
+   * How long the worker treats a claim as valid after a renewal. It is slightly less than `ttlMs`, so that a handler is
+   * interrupted before another worker can claim its job.
+   */
+  readonly #validMs: number;
+  #timer: Disposable | undefined;
+  #calls = 0;
+  #isRenewing = false;
+  #isolated: Isolated<Tx> | undefined;
+  /** Set while the process starts no work, because it isolates a suspect. */
+  #isHeldBack = false;
+
+  /**
+   * @param onChange Called when a job has ended.
+   * @param onRoom Called when jobs may start that could not before.
+   */
+  constructor(config: WorkerConfig<Tx>, onChange: () => void, onRoom: () => void) {
+    this.#onRoom = onRoom;
+    this.#config = config;
+    this.#prefetch = new Prefetch(config.context.memory.readAhead);
+    this.#onChange = onChange;
+    this.#tickMs = Math.min(TICK_MAX_MS, config.settings.ttlMs / 20);
+    this.#validMs = config.settings.ttlMs - 2 * this.#tickMs;
+  }
+
+  get isEmpty(): boolean {
+    return this.#prefetched.size + this.#isolating.size + this.#running.size + this.ended.size === 0;
+  }
+
+  get runningCount(): number {
+    return this.#running.size;
+  }
+
+  get hasPrefetched(): boolean {
+    return this.#prefetched.size > 0;
+  }
+
+  /** How many more jobs to claim. */
+  get room(): number {
+    const { concurrentMax, sizeMax, queueConcurrentMax } = this.#config.settings;
+    if (this.#isHeldBack || this.#isolating.size > 0) return 0;
+    // Nothing is prefetched with `queueConcurrentMax`. A prefetched job would count towards that limit without running,
+    // while another worker could run it.
+    const callsAhead =
+      queueConcurrentMax !== undefined ? 0 : Math.floor(this.#prefetch.size(concurrentMax * sizeMax) / sizeMax);
+    return (concurrentMax - this.#calls + callsAhead) * sizeMax - this.#prefetched.size;
+  }
+
+  /** How many more jobs could start immediately. */
+  get freeSlots(): number {
+    const { concurrentMax, sizeMax } = this.#config.settings;
+    return Math.min(this.room, (concurrentMax - this.#calls) * sizeMax - this.#prefetched.size);
+  }
+
+  add(attempts: readonly Attempt<Tx>[], mayStart: boolean): void {
+    const now = this.#now;
+    for (const attempt of attempts) {
+      attempt.since = attempt.receivedAt = now;
+      this.#prefetched.add(attempt);
+    }
+    const crashed = this.#config.settings.isInternal ? [] : attempts.filter(({ job }) => job.crashes > 0);
+    if (mayStart && crashed.length > 0) this.#screen(crashed);
+    if (mayStart) this.#startJobs();
+    else this.returnPrefetched();
+    this.#watch();
+  }
+
+  /** Releases the claims of all jobs that have not started. */
+  returnPrefetched(): void {
+    for (const attempt of [...this.#prefetched, ...this.#isolating]) this.#end(attempt, RELEASE);
+  }
+
+  forget(attempt: Attempt<Tx>): void {
+    this.ended.delete(attempt);
+    if (attempt === this.#isolated?.attempt) this.#endIsolation();
+  }
+
+  /** Asks the running handlers to stop. */
+  interrupt(reason: unknown): void {
+    for (const attempt of this.#running.keys()) attempt.interrupt('shutdown', reason);
+  }
+
+  /** Releases the claims of the running jobs, without waiting for their handlers. */
+  returnRunning(): void {
+    for (const attempt of this.#running.keys()) this.#end(attempt, RELEASE);
+  }
+
+  /** Leaves any remaining claims to expire. */
+  clear(): void {
+    for (const { turn } of this.#running.values()) turn?.[Symbol.dispose]();
+    for (const stage of [this.#prefetched, this.#isolating, this.#running, this.ended]) stage.clear();
+    this.#endIsolation();
+    this.#calls = 0;
+    this.#timer?.[Symbol.dispose]();
+  }
+
+  get #now(): Instant {
+    return this.#config.context.env.clock.monotonic();
+  }
+
+  /** Handles newly claimed jobs that have crashed before, because one of them may cause another crash. */
+  #screen(crashed: readonly Attempt<Tx>[]): void {
+    const { context, settings } = this.#config;
+    for (const each of crashed) if (isCulprit(each.job, each.history.isolation)) this.#end(each, each.crashFailure());
+    // A crash counts against every claimed job, even one that was only prefetched and must not become a suspect. So if
+    // some jobs would have to wait for a slot, all that have not started are released and prefetching starts over.
+    if (this.#prefetched.size > (settings.concurrentMax - this.#calls) * settings.sizeMax) {
+      this.#prefetch.reset();
+      for (const attempt of this.#prefetched) this.#end(attempt, RELEASE);
+    }
+    const attempt = crashed.find((each) => needsIsolation(each.job) && this.#prefetched.has(each));
+    if (attempt === undefined) return;
+    const { job, history } = attempt;
+    const turn =
+      this.#isolated === undefined
+        ? context.suspects.tryIsolate(job.crashes, roundsOf(job, history.isolation), this.#onRetry)
+        : undefined;
+    if (turn === undefined) this.#end(attempt, RELEASE);
+    else void this.#isolate({ attempt, turn });
+  }
+
+  /** Never rejects. */
+  async #isolate(isolated: Isolated<Tx>): Promise<void> {
+    const { attempt, turn } = isolated;
+    const { job, history } = attempt;
+    const storeNote = async (): Promise<void> => {
+      await attempt.renewal;
+      attempt.renewal = this.#extend([attempt], this.#now);
+      await attempt.renewal;
+    };
+    this.#isolated = isolated;
+    this.#prefetched.delete(attempt);
+    this.#isolating.add(attempt);
+    await turn.isolation.ready;
+    if (!this.#isolating.has(attempt)) return;
+    history.isolation = nextNote(job, history.isolation, turn.isolation.isAlone);
+    turn.isolation.beforeLapse = async () => {
+      if (history.isolation === undefined) return;
+      history.isolation = { ...history.isolation, isAlone: false };
+      await storeNote();
+    };
+    await storeNote();
+    if (!this.#isolating.has(attempt)) return;
+    attempt.since = this.#now;
+    if (this.#hasExpired(attempt)) return this.#end(attempt, RELEASE);
+    this.#isolating.delete(attempt);
+    this.#start([attempt], undefined);
+    this.#onRoom();
+  }
+
+  #endIsolation(): void {
+    const turn = this.#isolated?.turn;
+    if (turn === undefined) return;
+    this.#isolated = undefined;
+    turn.isolation.beforeLapse = undefined;
+    turn[Symbol.dispose]();
+    this.#onRetry();
+  }
+
+  readonly #onRetry = (): void => {
+    this.#isHeldBack = false;
+    this.#onRoom();
+  };
+
+  #startJobs(): void {
+    const { context, settings } = this.#config;
+    while (this.#calls < settings.concurrentMax && this.#prefetched.size > 0) {
+      const attempts = this.#takePrefetched();
+      if (attempts.length === 0) continue;
+      if (settings.isInternal) {
+        this.#start(attempts, undefined);
+        continue;
+      }
+      const crashes = attempts.reduce((most, { job }) => Math.max(most, job.crashes), 0);
+      const turn = context.suspects.tryEnter(crashes, settings.ttlMs, this.#onRetry);
+      if (turn !== undefined) this.#start(attempts, turn);
+      else {
+        // Other workers may be able to run these jobs, and a crash here would count against them.
+        for (const attempt of attempts) this.#end(attempt, RELEASE);
+        this.#isHeldBack ||= crashes < SUSPECT_CRASHES;
+      }
+    }
+  }
+
+  /** Whether the claim may have expired, as after a pause of this process. Another worker may then have the job. */
+  #hasExpired({ renewedAt }: Attempt<Tx>, now: Instant = this.#now): boolean {
+    return now - renewedAt >= this.#validMs;
+  }
+
+  /** Returns the jobs for one call of the handler. */
+  #takePrefetched(): Attempt<Tx>[] {
+    const attempts: Attempt<Tx>[] = [];
+    const now = this.#now;
+    while (attempts.length < Math.min(this.#config.settings.sizeMax, this.#prefetched.size)) {
+      const attempt = this.#nextPrefetched.next().value!;
+      attempt.since = now;
+      if (this.#hasExpired(attempt, now)) this.#end(attempt, RELEASE);
+      else attempts.push(attempt);
+    }
+    return attempts;
+  }
+
+  #start(attempts: readonly Attempt<Tx>[], turn: Disposable | undefined): void {
+    const { handler, settings } = this.#config;
+    const call: Call = { jobsLeft: attempts.length, turn };
+    this.#calls++;
+    for (const attempt of attempts) {
+      this.#prefetched.delete(attempt);
+      this.#running.set(attempt, call);
+    }
+    if (handler.kind !== 'batch') {
+      const attempt = attempts[0]!;
+      const ending =
+        handler.kind === 'single'
+          ? attempt.run(handler.run)
+          : settings.isInternal
+            ? handler.run(attempt)
+            : attempt.runToOutcome(handler.run);
+      void ending.then((outcome) => this.#finish(attempt, outcome));
+      return;
+    }
+    const batch = new Batch(this.#config, handler.run, attempts);
+    for (const [position, attempt] of attempts.entries())
+      void attempt
+        .run((job) => batch.join(position, job))
+        .then((outcome) => {
+          batch.leave(position);
+          this.#finish(attempt, outcome);
+        });
+  }
+
+  #finish(attempt: Attempt<Tx>, outcome: QueueOutcome | undefined): void {
+    attempt.tookMs ??= this.#now - attempt.since;
+    // A job that has crashed before does not raise the prefetch size. More jobs from the same crash are likely to
+    // follow, and they must not be prefetched.
+    if (attempt.job.crashes === 0) this.#prefetch.finished(attempt.tookMs, attempt.job.data.length);
+    this.#end(attempt, outcome);
+    this.#startJobs();
+  }
+
+  /**
+   * Ends an attempt. Only its first outcome counts, because a handler can still return after a timeout or a shutdown
+   * has ended the attempt.
+   */
+  #end(attempt: Attempt<Tx>, outcome: QueueOutcome | undefined): void {
+    const call = this.#running.get(attempt);
+    if (!this.#running.delete(attempt) && !this.#prefetched.delete(attempt) && !this.#isolating.delete(attempt)) return;
+    if (call !== undefined && --call.jobsLeft === 0) {
+      this.#calls--;
+      call.turn?.[Symbol.dispose]();
+    }
+    if (outcome === undefined) this.forget(attempt);
+    else {
+      if (attempt === this.#isolated?.attempt) attempt.history.isolation = undefined;
+      this.ended.set(attempt, outcome);
+    }
+    this.#onChange();
+  }
+
+  #watch(): void {
+    if (this.isEmpty) return;
+    this.#timer ??= this.#config.context.env.timers.at(Instant.add(this.#now, this.#tickMs), () => {
+      this.#timer = undefined;
+      this.#checkDeadlines();
+      if (!this.#isRenewing) this.#renew();
+      this.#watch();
+    });
+  }
+
+  #checkDeadlines(): void {
+    const now = this.#now;
+    for (const attempt of this.#prefetched) {
+      if (now - attempt.since < PREFETCHED_MAX_MS) break;
+      this.#prefetch.reset();
+      this.#end(attempt, RELEASE);
+    }
+    for (const attempt of this.#running.keys()) {
+      if (this.#hasExpired(attempt, now)) this.#lose(attempt);
+      if (now - attempt.since < attempt.runMaxMs) continue;
+      const error = new EngineError('timed-out', `the job ran for longer than its runMaxMs of ${attempt.runMaxMs} ms`);
+      attempt.tookMs = now - attempt.since;
+      attempt.interrupt('timeout', error);
+      this.#end(attempt, attempt.failure(error));
+    }
+    this.#startJobs();
+  }
+
+  #lose(attempt: Attempt<Tx>): void {
+    if (attempt.mayBeCompleted) return;
+    const message = `the claim on job ${attempt.id} of queue ${this.#config.name} was not renewed in time`;
+    attempt.interrupt('lost', new EngineError('lease-lost', message));
+    if (this.#prefetched.has(attempt) || this.#isolating.has(attempt)) this.#end(attempt, RELEASE);
+  }
+
+  #renew(): void {
+    const { settings } = this.#config;
+    const sentAt = this.#now;
+    const intervalMs = settings.ttlMs / 3;
+    const all = [...this.#prefetched, ...this.#isolating, ...this.#running.keys(), ...this.ended.keys()];
+    const isDue = all.some(({ renewedAt }) => sentAt - renewedAt >= intervalMs);
+    // Once any claim is due for renewal, those that will be due soon are renewed with it, to save requests.
+    const due = all.filter((each) => each.hasReport || (isDue && sentAt - each.renewedAt >= intervalMs / 2));
+    if (due.length === 0) return;
+    // A job that was lost and claimed again has two attempts here. Only the later one can be renewed.
+    const latest = new Map(all.toSorted((a, b) => a.renewedAt - b.renewedAt).map((each) => [each.job.id, each]));
+    const attempts = due.filter((each) => latest.get(each.job.id) === each && !each.isLost && each.pin !== 'pinning');
+    if (attempts.length === 0) return;
+    for (const attempt of attempts) if (this.#running.has(attempt)) attempt.history.recordWorker();
+    const renewal = this.#extend(attempts, sentAt);
+    for (const attempt of attempts) attempt.renewal = renewal;
+  }
+
+  /** Never rejects. */
+  async #extend(attempts: readonly Attempt<Tx>[], sentAt: Instant): Promise<void> {
+    const { context, name, store, settings } = this.#config;
+    const claims = attempts.map(({ claim }) => claim);
+    this.#isRenewing = true;
+    try {
+      const extend = (): ReturnType<typeof store.extend> => store.extend(name, claims, settings.ttlMs);
+      const response = await withTimeout(context.env, Math.min(settings.ttlMs / 3, REQUEST_TIMEOUT_MS), name, extend);
+      const [lost, cancelled] = [new Set(response.lost), new Set(response.cancelled)];
+      for (const [index, attempt] of attempts.entries()) {
+        attempt.confirm(claims[index]!);
+        attempt.isLost = lost.has(attempt.job.id);
+        if (attempt.isLost) this.#lose(attempt);
+        else attempt.renewedAt = sentAt;
+        if (cancelled.has(attempt.job.id)) attempt.interrupt('cancelled', cancellation(name, attempt.id));
+      }
+    } catch {
+      // The next tick tries again. The health monitor reports outages, and the worker's own requests report other
+      // errors.
+    } finally {
+      this.#isRenewing = false;
+    }
+  }
+}

@@ -1,0 +1,36 @@
+/**
+ * Decides whether crashes make a job a dead letter. A store counts every expired claim as a crash, even if the job had
+ * not started or another job has ended the process. So the count alone proves nothing. After repeated crashes, the
+ * worker runs the job in isolation. It stores a note in the job before that attempt, and removes the note when the
+ * attempt ends. A crash is blamed on the job only if the note is still there.
+ */
+
+import type { ClaimedQueueJob } from '../../../ports/queue-store.ts';
+import type { IsolationNote } from '../../queue-jobs/new-jobs.ts';
+
+/** No job is dead-lettered after fewer crashes. */
+const CRASHES_MIN = 5;
+/**
+ * A job is dead-lettered after this many isolated attempts have crashed, even if it never ran alone. A job that depends
+ * on other work in its process can never run alone.
+ */
+const ROUNDS_MAX = 3;
+
+type Counts = Pick<ClaimedQueueJob, 'attempt' | 'crashes'>;
+
+export const needsIsolation = ({ crashes }: Counts): boolean => crashes >= CRASHES_MIN - 1;
+
+/** The number of isolated attempts that have crashed. */
+export const roundsOf = ({ attempt, crashes }: Counts, note: IsolationNote | undefined): number =>
+  note?.attempts === attempt - crashes ? note.rounds : 0;
+
+export function isCulprit(job: Counts, note: IsolationNote | undefined): boolean {
+  const rounds = roundsOf(job, note);
+  return job.crashes >= CRASHES_MIN && rounds > 0 && (note!.isAlone || rounds >= ROUNDS_MAX);
+}
+
+export const nextNote = (job: Counts, note: IsolationNote | undefined, isAlone: boolean): IsolationNote => ({
+  attempts: job.attempt - job.crashes,
+  rounds: roundsOf(job, note) + 1,
+  isAlone,
+});

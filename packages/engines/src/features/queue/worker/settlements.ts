@@ -1,0 +1,62 @@
+/** Chooses the settlements of a worker's next request, and interprets the store's response to them. */
+import type { QueueOutcome, QueueSettlement } from '../../../ports/queue-store.ts';
+import { refusedResult } from '../../../runtime/values/values.ts';
+import type { Status } from '../results.ts';
+import type { Attempt, WorkerConfig } from './attempt.ts';
+
+/** The limits of the settlements in one request. */
+const SETTLEMENTS_MAX = 1000;
+const RESULTS_MAX_LENGTH = 4 * 2 ** 20;
+
+export type Ended<Tx> = readonly [Attempt<Tx>, QueueOutcome];
+
+/** Returns as many outcomes as fit into one request, with at most one for each job. */
+export function nextSettlements<Tx>(ended: Iterable<Ended<Tx>>): Ended<Tx>[] {
+  const byJob = new Map<string, Ended<Tx>>();
+  let length = 0;
+  for (const entry of ended) {
+    const [{ job }, outcome] = entry;
+    if (byJob.size === SETTLEMENTS_MAX || length > RESULTS_MAX_LENGTH || byJob.has(job.id)) break;
+    byJob.set(job.id, entry);
+    if (outcome.kind === 'complete') length += outcome.result?.length ?? 0;
+  }
+  return [...byJob.values()];
+}
+
+/**
+ * Replaces the largest result with a "too large" error, after the server has refused a request for its size. The job
+ * still completes, because its work is done. Otherwise the worker would retry the same request forever.
+ */
+export function dropLargestResult(settlements: QueueSettlement[]): void {
+  const refused = refusedResult('the server refuses requests of that size', 'too-large');
+  const lengths = settlements.map((each) => (each.kind === 'complete' ? (each.result?.length ?? 0) : 0));
+  const index = lengths.indexOf(Math.max(refused.length + 1, ...lengths));
+  if (index >= 0) settlements[index] = { ...settlements[index]!, kind: 'complete', result: refused };
+}
+
+/**
+ * Returns how a job has finished, to be passed directly to the callers of `result()` in this process. With `keepMs: 0`,
+ * the job is deleted before they could read it.
+ */
+export function statusAfter<Tx>(attempt: Attempt<Tx>, outcome: QueueOutcome): Status | undefined {
+  if (outcome.kind === 'complete')
+    return outcome.isAbandoned ? undefined : { state: 'completed', result: outcome.result };
+  return outcome.kind === 'fail'
+    ? { state: 'dead', error: outcome.error, options: attempt.history.unsaved }
+    : undefined;
+}
+
+export function warnOfRejected<Tx>(
+  { context, name }: WorkerConfig<Tx>,
+  ended: readonly Ended<Tx>[],
+  rejected: readonly string[],
+): void {
+  const ids = new Set(rejected);
+  const [late] =
+    ended.find(
+      ([each, { kind, follows }]) => ids.has(each.job.id) && kind !== 'release' && !follows && !each.mayBeCompleted,
+    ) ?? [];
+  if (late === undefined) return;
+  const message = `job ${late.id} of queue ${name} ended after its claim had expired, so it may run twice: raise ttlMs if handlers block the event loop`;
+  context.warnings.emit('QUORATE_QUEUE', message);
+}

@@ -1,0 +1,105 @@
+/**
+ * Lets a stuck or finished run continue. This file only stores the caller's choices in the run's payload. The run's
+ * next worker computes the plan from them again, and stores it in the journal.
+ */
+import type { RedriveChoices } from '@quorate/patterns/workflow';
+import type { StoredQueueJob } from '../../../ports/queue-store.ts';
+import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
+import { checkName } from '../../../runtime/validation/arguments.ts';
+import { deadlineOf } from '../deadline.ts';
+import type { WorkflowRedriveOptions } from '../options.ts';
+import { JOB_STATES, stateOf } from '../run-info.ts';
+import { isFinished, type Redrive, type RunData } from '../storage/format.ts';
+import { listStartsOf, nextEpochOf } from '../storage/generations.ts';
+import type { RunStore } from '../storage/run-store.ts';
+import { outlineOf, type Proposal, proposeRedrive, proposeResumption } from './redrive-plan.ts';
+
+export function checkRedrive({ fromStep, state, afterUndone, calls }: WorkflowRedriveOptions): void {
+  if (fromStep !== undefined) checkName(fromStep, 'fromStep');
+  if (state !== undefined && !Object.hasOwn(JOB_STATES, state))
+    throw invalid(`state must be one of ${Object.keys(JOB_STATES).join(', ')}, not ${shown(state)}`);
+  if (afterUndone !== undefined && afterUndone !== 'keep' && afterUndone !== 'repeat')
+    throw invalid(`afterUndone must be "keep" or "repeat", not ${shown(afterUndone)}`);
+  if (calls !== undefined && calls !== 'failed') throw invalid(`calls must be "failed", not ${shown(calls)}`);
+}
+
+/** Plans a redrive without changing anything. Returns undefined if the run's state does not allow this redrive. */
+export async function proposalFor(
+  store: RunStore,
+  jobId: string,
+  options: WorkflowRedriveOptions,
+): Promise<Proposal | undefined> {
+  checkRedrive(options);
+  const job = await store.job(jobId);
+  const state = job && stateOf(job);
+  if (job === undefined || !(isFinished(job) || state === 'stuck') || state !== (options.state ?? state))
+    return undefined;
+  if (options.fromStep === undefined && state !== 'failed' && state !== 'stuck') return undefined;
+  const entries = await outlineOf(store, job);
+  if (options.fromStep !== undefined || state === 'failed') return proposeRedrive(store, job, entries, options);
+  const hasFailure = entries.at(-1)?.kind === 'paused' || options.calls === 'failed';
+  const isRedriven = hasFailure && !(await isCancelled(store, job));
+  return isRedriven ? proposeRedrive(store, job, entries, options) : proposeResumption(job);
+}
+
+/** Applies a proposal that has no refusal. Returns false if the run has changed since. */
+export async function applyProposal(store: RunStore, { job, choices, plan, isIdle }: Proposal): Promise<boolean> {
+  const isApplied = await (choices === undefined ? store.redrive(job.id) : reopen(store, job, choices));
+  if (isApplied && isIdle) {
+    const message = `run ${(JSON.parse(job.data) as RunData).id} of workflow ${store.workflow} was redriven. ${plan.summary}`;
+    store.context.warnings.emit('QUORATE_WORKFLOW', message);
+  }
+  return isApplied;
+}
+
+/**
+ * Redrives a finished child as part of its parent's redrive.
+ *
+ * @param wanted The payload with which the parent would start the child now. Its input may have changed.
+ * @param epoch Set if this redrive replaces one that the child's journal has not recorded: the epoch of that redrive,
+ * which is used again.
+ */
+export function redriveChild(
+  store: RunStore,
+  job: StoredQueueJob,
+  wanted: string,
+  { afterUndone, calls }: RedriveChoices,
+  epoch?: number,
+): Promise<boolean> {
+  const { parent, input, $input } = JSON.parse(wanted) as RunData & { $input?: unknown };
+  const hasRestarted = listStartsOf(job).journal > 0;
+  return reopen(store, job, { afterUndone, calls, epoch }, hasRestarted ? { parent } : { parent, input, $input });
+}
+
+/** Whether the run's inbox has a cancellation or termination that came after its latest redrive. */
+export async function isCancelled(store: RunStore, job: Pick<StoredQueueJob, 'id' | 'data'>): Promise<boolean> {
+  let obsolete = (JSON.parse(job.data) as RunData).redrive?.messages ?? 0;
+  for await (const { kind } of store.items(job.id, 'inbox', listStartsOf(job).inbox))
+    if (obsolete-- <= 0 && (kind === 'cancel' || kind === 'terminate')) return true;
+  return false;
+}
+
+async function reopen(
+  store: RunStore,
+  job: StoredQueueJob,
+  terms: RedriveChoices & { readonly epoch?: number | undefined },
+  changes: object = {},
+): Promise<boolean> {
+  const { serverClock } = store.context;
+  const before = JSON.parse(job.data) as RunData;
+  let messages = 0;
+  for await (const _ of store.items(job.id, 'inbox', listStartsOf(job).inbox)) messages++;
+  await serverClock.refresh();
+  const redrive: Redrive = { ...terms, epoch: terms.epoch ?? nextEpochOf(before), messages };
+  const deadline = deadlineOf(serverClock.now(), { deadlineMs: before.deadline?.ms });
+  // Drop the proof of the parent's journal record, because an operator's redrive does not depend on that record. If the
+  // parent redrives the child, `changes` has a new `parent`.
+  const parent = before.parent && { ...before.parent, proof: undefined };
+  const data = JSON.stringify({ ...before, parent, ...changes, deadline, redrive });
+  return store.send(async (isRepeat) => {
+    const reopening = { id: job.id, before: job.data, data, version: before.version || undefined };
+    if (await store.reopen(reopening)) return true;
+    const now = isRepeat ? await store.job(job.id) : undefined;
+    return now !== undefined && nextEpochOf(JSON.parse(now.data)) > redrive.epoch;
+  });
+}

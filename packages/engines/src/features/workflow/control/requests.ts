@@ -1,0 +1,195 @@
+/** The caller's side of a request: it sends a signal, and waits for the reply or for the end of the run. */
+import { isTransient } from '../../../runtime/errors/classify.ts';
+import { EngineError, isEngineError, shown } from '../../../runtime/errors/engine-error.ts';
+import { errorFromDetails } from '../../../runtime/errors/error-details.ts';
+import { comparesContent } from '../../../runtime/identity.ts';
+import { Operation } from '../../../runtime/tracing/operation.ts';
+import { checkFrom, checkSignal } from '../../../runtime/validation/arguments.ts';
+import type { Reading } from '../../../runtime/values/values.ts';
+import { ReadPacer } from '../../queue/announcements.ts';
+import type { QueueResultOptions } from '../../queue/options.ts';
+import type { WorkflowRequestOptions } from '../options.ts';
+import { checkRepeatedSignal } from '../storage/first-signals.ts';
+import { jobIdOf, type RunData, type Signal } from '../storage/format.ts';
+import { Replies, type Reply, replyAddressOf } from '../storage/replies.ts';
+import type { RunStore } from '../storage/run-store.ts';
+
+const REQUEST = new Operation('workflow.request');
+
+/**
+ * When the store announces a reply, a caller reads again at most this long after its previous read. The time is short,
+ * so that all waiting callers wake together and share their reads.
+ */
+const GAP_MAX_MS = 10;
+const SKIPPING_FRACTION = 0.01;
+/** A caller starts to watch for the run's end only after this time. Most replies come sooner, which saves reads. */
+const WATCH_AFTER_MS = 50;
+
+/** What a request needs of its workflow. */
+export interface RequestTarget {
+  readonly store: RunStore;
+  readonly reading: Reading;
+  send(signal: Signal): Promise<unknown>;
+  /** Waits for the end of the run. */
+  result(options: QueueResultOptions): Promise<unknown>;
+}
+
+/** Where the reply to a request goes, and the reply if there is one already. */
+interface Address {
+  readonly replyTo: string;
+  readonly reply?: Reply | undefined;
+}
+
+export class Request {
+  readonly #target: RequestTarget;
+  readonly #id: string;
+  readonly #jobId: string;
+  readonly #signal: Signal;
+  readonly #options: WorkflowRequestOptions;
+  readonly #waitMaxMs: number;
+  readonly #replies: Replies;
+
+  constructor(target: RequestTarget, id: string, signal: Signal, options: WorkflowRequestOptions) {
+    this.#target = target;
+    this.#id = id;
+    this.#jobId = jobIdOf(target.store.workflow, id);
+    this.#signal = signal;
+    this.#options = options;
+    this.#waitMaxMs = checkFrom('waitMaxMs', options.waitMaxMs ?? 60_000, 0);
+    this.#replies = target.store.context.state(Replies);
+    checkSignal(options.signal)?.throwIfAborted();
+  }
+
+  /** Returns the value of the reply. */
+  make(): Promise<unknown> {
+    const { context, workflow: name } = this.#target.store;
+    const make = async (): Promise<unknown> => this.#valueOf(await this.#reply());
+    if (!REQUEST.isObserved) return make();
+    return REQUEST.trace({ engine: context.backend.name, name, id: this.#id, request: this.#signal.name }, make);
+  }
+
+  get #isSkipping(): boolean {
+    return this.#target.store.context.sandbox?.isSkipping === true;
+  }
+
+  get #description(): string {
+    return `the request ${shown(this.#signal.name)} to run ${this.#id} of workflow ${this.#target.store.workflow}`;
+  }
+
+  async #reply(): Promise<Reply> {
+    const { replyTo, reply }: Address =
+      this.#options.dedupeKey === undefined ? { replyTo: this.#signal.id } : await this.#findEarlier();
+    if (reply !== undefined) return reply;
+    await this.#target.send({ ...this.#signal, replyTo });
+    return this.#wait(replyTo);
+  }
+
+  /**
+   * Looks up an earlier request with the same `dedupeKey`, and returns the reply address with any reply. Rejects if the
+   * earlier request had a different value.
+   */
+  async #findEarlier(): Promise<Address> {
+    const { store } = this.#target;
+    const [{ replyTo, reply: found }, first] = await Promise.all([
+      this.#readAddress(),
+      store.send(() => store.firstSignals.find(this.#jobId, this.#signal)),
+    ]);
+    // If the run has restarted since it received the request, the reply may have been written after the read above.
+    // Replies precede the restart, so one more read is final.
+    const reply = found ?? (first?.isBeforeRestart ? await store.send(() => this.#read(replyTo)) : undefined);
+    if (comparesContent(this.#options)) {
+      // Prefer the fingerprint in the reply, because a run forgets its oldest dedupe keys before their replies expire.
+      const fingerprint = typeof reply?.fingerprint === 'string' ? reply.fingerprint : first?.fingerprint();
+      checkRepeatedSignal(store.workflow, this.#id, this.#signal, fingerprint);
+    }
+    return { replyTo, reply: reply ?? (first?.isBeforeRestart ? { kind: 'unanswered' } : undefined) };
+  }
+
+  async #readAddress(): Promise<Address> {
+    const { store } = this.#target;
+    const payload = await store.send(() => store.payload(this.#jobId));
+    const data: Partial<RunData> = JSON.parse(payload ?? '{}') ?? {};
+    const replyTo = replyAddressOf(data.token, this.#signal);
+    return { replyTo, reply: payload === undefined ? undefined : await store.send(() => this.#read(replyTo)) };
+  }
+
+  async #wait(replyTo: string): Promise<Reply> {
+    const { context, replyHints } = this.#target.store;
+    const { signal } = this.#options;
+    const done = new AbortController();
+    using pacer = new ReadPacer(context, replyHints, {
+      signal,
+      gapMaxMs: GAP_MAX_MS,
+      skippingFraction: SKIPPING_FRACTION,
+    });
+    let isWatching = false;
+    let end: unknown;
+    using _ = this.#replies.listen(this.#jobId, replyTo, () => pacer.wake());
+    try {
+      for (;;) {
+        // The run may reply and end during a read. So give up only if a read that began after the end finds no reply.
+        const endBefore = end;
+        const reply = await this.#read(replyTo).catch((error: unknown) => {
+          if (!isTransient(error) || endBefore !== undefined) throw error;
+          return 'unknown' as const;
+        });
+        if (reply !== undefined && reply !== 'unknown') return reply;
+        if (endBefore !== undefined) throw endBefore;
+        const { waitedMs } = pacer;
+        const watchInMs = Math.min(WATCH_AFTER_MS, this.#waitMaxMs) - waitedMs;
+        if (!isWatching && watchInMs <= 0) {
+          isWatching = true;
+          void this.#end(Math.max(0, this.#waitMaxMs - waitedMs), done.signal).then((error) => {
+            end = error;
+            pacer.wake();
+          });
+        }
+        await pacer.pause(reply !== 'unknown', isWatching ? undefined : watchInMs);
+        signal?.throwIfAborted();
+        context.shutdown.closing.throwIfAborted();
+      }
+    } finally {
+      done.abort();
+    }
+  }
+
+  /**
+   * Waits until the run has finished or is stuck, or the time is up. Resolves with the error to throw if there is no
+   * reply by then.
+   */
+  async #end(waitMaxMs: number, signal: AbortSignal): Promise<unknown> {
+    const isPatient = this.#isSkipping && this.#options.waitMaxMs === undefined;
+    const cause: unknown = await this.#target.result(isPatient ? { signal } : { waitMaxMs, signal }).then(
+      () => undefined,
+      (error: unknown) => error,
+    );
+    if (cause !== undefined && !isEngineError(cause)) return cause;
+    if (cause?.code === 'timed-out') {
+      const message = `${this.#description} has no reply after ${this.#waitMaxMs} ms, and stays with the run: raise waitMaxMs, or repeat it with a dedupeKey`;
+      return new EngineError('timed-out', message, { outcome: 'applied' });
+    }
+    const reason = cause?.reason === 'run-stuck' ? 'run-stuck' : 'run-finished';
+    if (cause !== undefined && !cause.reason?.startsWith('run-') && cause.reason !== 'not-found') return cause;
+    const message = `${this.#description} has no reply, because ${cause?.message ?? 'the run has completed'}`;
+    return new EngineError('refused', message, { reason, outcome: 'applied', cause: cause?.cause });
+  }
+
+  async #read(replyTo: string): Promise<Reply | undefined> {
+    const { store } = this.#target;
+    const found = await store.request(() => this.#replies.get(this.#jobId, replyTo, this.#target.reading));
+    // Without a `dedupeKey`, the reply is never read again, so delete it. If the deletion fails, the reply expires.
+    if (found !== undefined && this.#options.dedupeKey === undefined) store.call(found.remove).catch(() => {});
+    return found?.reply;
+  }
+
+  #valueOf(reply: Reply): unknown {
+    if (reply.kind === 'done') return reply.value;
+    if (reply.kind === 'unanswered') {
+      const message = `${this.#description} was received before the run restarted, and has no reply`;
+      throw new EngineError('refused', message, { reason: 'request-unanswered', outcome: 'applied' });
+    }
+    const message = `${this.#description} was rejected: ${reply.error.message}`;
+    const cause = errorFromDetails(reply.error);
+    throw new EngineError('refused', message, { reason: 'request-rejected', outcome: 'applied', cause });
+  }
+}

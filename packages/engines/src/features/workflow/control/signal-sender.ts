@@ -1,0 +1,168 @@
+/** The sender's side of a signal: it validates the value, writes it to the run's inbox, and explains a refusal. */
+import { heapSizeOf } from '@quorate/patterns/resilience';
+import { isTransient } from '../../../runtime/errors/classify.ts';
+import { asUnknown, EngineError, invalid, shown } from '../../../runtime/errors/engine-error.ts';
+import { comparesContent } from '../../../runtime/identity.ts';
+import { randomId } from '../../../runtime/random-id.ts';
+import { checkName } from '../../../runtime/validation/arguments.ts';
+import { validated, validateSynchronously } from '../../queue-jobs/schema.ts';
+import { committedRun } from '../committed-starts.ts';
+import type { CheckedSchemas } from '../contract.ts';
+import type { Definition, WorkflowSignalOptions } from '../options.ts';
+import { stateOf } from '../run-info.ts';
+import { schemaOf } from '../schemas.ts';
+import { checkRepeatedSignal } from '../storage/first-signals.ts';
+import { isFinished, jobIdOf, type Signal, storable, storableInput, storedLimits } from '../storage/format.ts';
+import { isKeyed, withFingerprint } from '../storage/generations.ts';
+import type { PostResult } from '../storage/inbox-writer.ts';
+import type { RelayedSignal, RunStore } from '../storage/run-store.ts';
+import { committedTwinsOf } from '../storage/signal-relay.ts';
+import { signalOrStart } from '../storage/start-with.ts';
+import { ANY_VERSION } from '../versions/any-version.ts';
+
+/** The key of an internal option for an operator's signal: its id, and the only `receive` call that may take it. */
+export const ADDRESS: unique symbol = Symbol('address');
+
+export interface Addressed {
+  readonly [ADDRESS]?: Pick<Signal, 'id' | 'wait' | 'generation'>;
+}
+
+type Options = Omit<WorkflowSignalOptions, 'tx'> & Addressed;
+
+export class SignalSender {
+  readonly #store: RunStore;
+  /** Undefined without the workflow's code or contract. */
+  readonly #schemas: CheckedSchemas | undefined;
+  /** Undefined without the workflow's code. */
+  readonly #definition: Definition | undefined;
+
+  constructor(store: RunStore, known: Definition | CheckedSchemas | undefined) {
+    this.#store = store;
+    this.#schemas = known;
+    this.#definition = known !== undefined && 'version' in known ? known : undefined;
+  }
+
+  /**
+   * Sends a signal, and returns whether it was delivered. With `tx`, it returns undefined, because a worker delivers
+   * the signal after the commit.
+   */
+  async signal(
+    id: string,
+    name: string,
+    value: unknown,
+    options: WorkflowSignalOptions<unknown>,
+  ): Promise<boolean | undefined> {
+    const signal = this.message(name, value, options);
+    const { schema, signals } = this.#schemas ?? {};
+    if (signal.start !== undefined) checkName(id, 'id');
+    if (signals !== undefined) await this.validate(signal);
+    if (signal.start !== undefined && schema !== undefined)
+      await validated(schema, storable('startWith', signal.start.input), 'startWith', 'workflow');
+    if (options.tx === undefined) return this.send(id, signal, options);
+    const { data, key } = this.#relayJob(id, signal, options);
+    await this.#store.signalQueue.add(data, { tx: options.tx, key });
+    return undefined;
+  }
+
+  signalWithin(tx: unknown, id: string, name: string, value: unknown, options: Options): void {
+    const signal = this.message(name, value, options);
+    const schema = schemaOf(this.#schemas?.signals, name);
+    const what = `the signal ${shown(name)}`;
+    if (schema !== undefined) validateSynchronously(schema, storable(what, value), what, 'workflow');
+    if (signal.start !== undefined) checkName(id, 'id');
+    if (signal.start !== undefined && this.#schemas?.schema !== undefined)
+      validateSynchronously(this.#schemas.schema, storable('startWith', signal.start.input), 'startWith', 'workflow');
+    this.#store.signalQueue.addWithin(tx, [this.#relayJob(id, signal, options)]);
+  }
+
+  message(name: string, value: unknown, options: Options): Signal {
+    const { dedupeKey, ifRunning = false, startWith } = options;
+    const { env, serverClock, hooks } = this.#store.context;
+    comparesContent(options);
+    if (typeof ifRunning !== 'boolean') throw invalid(`ifRunning must be true or false, not ${shown(ifRunning)}`);
+    if (ifRunning && startWith !== undefined) throw invalid('set either ifRunning or startWith, not both');
+    // The value and `startWith` share a record of the inbox, so the size limit applies to both together.
+    if (startWith !== undefined) storableInput('the value of a signal together with startWith', [value, startWith]);
+    return withFingerprint({
+      kind: 'signal',
+      id: dedupeKey === undefined ? randomId(env) : `key ${checkName(dedupeKey, 'dedupeKey')}`,
+      name: checkName(name, 'the name of a signal'),
+      value: storableInput('the value of a signal', value),
+      atMs: Math.round(serverClock.now()),
+      ...options[ADDRESS],
+      ...(startWith !== undefined && {
+        start: { input: storableInput('startWith', startWith), context: hooks.capture() },
+      }),
+    });
+  }
+
+  /** Validates the signal's value. The schema gets a copy, because it may modify its argument. */
+  validate({ name, value }: Signal): Promise<unknown> {
+    const what = `the signal ${shown(name)}`;
+    return validated(schemaOf(this.#schemas?.signals, name)!, storable(what, value), what, 'workflow');
+  }
+
+  /** Delivers a signal. Returns false if `ifRunning` is set and the run does not exist or its function has ended. */
+  send(id: string, signal: Signal, options: Options): Promise<boolean> {
+    return this.#store.context.pendingCalls.run(heapSizeOf(signal.value), () => this.#deliver(id, signal, options));
+  }
+
+  #relayJob(id: string, message: Signal, { whenUsed, ifRunning }: Options): { data: RelayedSignal; key: string } {
+    return { data: { id, message, whenUsed, ifRunning }, key: jobIdOf(this.#store.workflow, id) };
+  }
+
+  async #deliver(id: string, signal: Signal, options: Options, isFirst = true): Promise<boolean> {
+    const store = this.#store;
+    if (await this.#post(id, signal, options)) return true;
+    const mayBeFromSql = isFirst && signal.start === undefined && store.port.hasIntake === true;
+    if (options.ifRunning && !mayBeFromSql) return false;
+    const job = await committedRun(store, jobIdOf(store.workflow, id), this.#schemas?.schema);
+    if (job !== undefined && mayBeFromSql) return this.#deliver(id, signal, options, false);
+    if (options.ifRunning) return false;
+    const run = `run ${id} of workflow ${store.workflow}`;
+    if (job === undefined) throw new EngineError('refused', `${run} does not exist`, { reason: 'not-found' });
+    const why = isFinished(job) ? `it is ${stateOf(job)}` : 'its function has ended';
+    throw new EngineError('refused', `${run} cannot receive a signal, because ${why}`, { reason: 'run-finished' });
+  }
+
+  async #write(id: string, signal: Signal): Promise<PostResult> {
+    const [store, limits] = [this.#store, this.#definition];
+    const jobId = jobIdOf(store.workflow, id);
+    const result = await store.signal(jobId, signal, limits, { behind: committedTwinsOf(store, jobId, signal) });
+    if (result !== 'ended' || signal.start === undefined) return result;
+    const code = () => ({ version: limits?.version ?? ANY_VERSION, limits: limits && storedLimits(limits) });
+    const job = () => committedRun(store, jobId, this.#schemas?.schema);
+    // `signalOrStart` makes several writes. An earlier one may have been applied, so the outcome of a failure is
+    // unknown.
+    return signalOrStart(store, { id, signal, limits, code, job }).catch((error: unknown) => {
+      throw error instanceof EngineError && isTransient(error) ? asUnknown(error) : error;
+    });
+  }
+
+  /**
+   * Writes the signal to the inbox. Returns true if it is stored or repeats a stored signal, and false if the run does
+   * not exist or its function has ended.
+   */
+  async #post(id: string, signal: Signal, options: Options): Promise<boolean> {
+    const store = this.#store;
+    const { serverClock } = store.context;
+    const jobId = jobIdOf(store.workflow, id);
+    // A run orders its messages and timeouts by time, so the signal gets the backend's time instead of the sender's.
+    await serverClock.refresh();
+    const message = { ...signal, atMs: Math.round(serverClock.now()) };
+    const [sent, isRepeat] = await store.send(async (again) => [await this.#write(id, message), again] as const);
+    const isStored = sent === 'stored' || sent === 'stuck';
+    const compares = isKeyed(signal) && comparesContent(options);
+    const mayBeKnown = !isStored && (isRepeat || isKeyed(signal));
+    const find = async () => {
+      const found = await store.firstSignals.find(jobId, message);
+      return found && { fingerprint: compares ? found.fingerprint() : undefined };
+    };
+    const first = compares || mayBeKnown ? await store.send(find, isStored || isRepeat) : undefined;
+    checkRepeatedSignal(store.workflow, id, signal, first?.fingerprint);
+    if (isStored || first !== undefined) return true;
+    if (sent === 'ended') return false;
+    const text = `run ${id} of workflow ${store.workflow} cannot be sent more signals, which may use half of its entriesMax and sizeMaxBytes: raise these limits, or start a new run`;
+    throw new EngineError('refused', text, { reason: 'too-large' });
+  }
+}

@@ -1,0 +1,108 @@
+/** Stops a run and its descendants without a worker. Every step of it can be repeated. */
+
+import { workflowCallKey, workflowTraitsOf } from '@quorate/patterns/workflow';
+import type { StoredQueueJob } from '../../../ports/queue-store.ts';
+import { NO_CALLER } from '../../../runtime/handlers/caller.ts';
+import { EventMarks } from '../events/marks.ts';
+import { unregister } from '../events/registry.ts';
+import { stateOf } from '../run-info.ts';
+import {
+  type ChildRun,
+  childKey,
+  isFinished,
+  isNote,
+  jobIdOf,
+  keyOf,
+  type RunData,
+  runJob,
+} from '../storage/format.ts';
+import { listStartsOf } from '../storage/generations.ts';
+import { type RunStore, RunStores } from '../storage/run-store.ts';
+import { UnreadSignals } from '../storage/unread-signals.ts';
+
+const TERMINATIONS_AT_ONCE = 50;
+/** The delay of the placeholder that `terminateChild` adds, so that no worker claims it before it is terminated. */
+const PLACEHOLDER_DELAY_MS = 365 * 86_400_000;
+
+const nowMs = ({ context }: RunStore): number => Math.round(context.serverClock.now());
+
+/** Returns false if the run has finished or does not exist. */
+export async function terminate(store: RunStore, id: string): Promise<boolean> {
+  const { port, queue, jobQueue } = store;
+  const jobId = jobIdOf(store.workflow, id);
+  const tell = (): Promise<boolean> => store.post(jobId, { kind: 'terminate', id: 'terminate', atMs: nowMs(store) });
+  let isChanged = false;
+  let job = await store.job(jobId);
+  for (; job !== undefined && !isFinished(job) && !isChanged; job = await store.job(jobId)) {
+    if (job.state === 'dead') {
+      // A dead letter cannot be cancelled, so it is redriven first. The `terminate` message keeps a worker that claims
+      // it meanwhile from running steps.
+      await tell();
+      await store.call(() => port.redrive(queue, [jobId]));
+    }
+    isChanged = (await store.call(() => port.cancel(queue, [jobId]))) > 0;
+  }
+  if (job?.state === 'running') {
+    // The cancelled run can record nothing more, but it stays `running` until its worker notices or its claim expires.
+    await tell();
+    await jobQueue.result(jobId, { waitMaxMs: store.timeoutMs }).catch(() => {});
+    job = await store.job(jobId);
+  }
+  if (job === undefined || !(stateOf(job) === 'terminated' || job.state === 'running')) return false;
+  const ended = { ...job, state: 'cancelled' } as const;
+  await Promise.all([store.send(() => store.tellParent(ended)), store.timers.remove(job)]);
+  const unread = new UnreadSignals();
+  const events = new EventMarks(JSON.parse(job.data));
+  const children = await readJournal(store, job, unread, events);
+  for (const wait of events.open) await unregister(store, jobId, wait);
+  for (let start = 0; start < children.length; start += TERMINATIONS_AT_ONCE)
+    await Promise.all(children.slice(start, start + TERMINATIONS_AT_ONCE).map((child) => terminateChild(store, child)));
+  if (isChanged) await store.reportUnread(job, unread);
+  return isChanged;
+}
+
+interface OpenChild extends ChildRun {
+  /** True if the journal has only announced the child, so that the parent's worker may not have added it yet. */
+  readonly isStarting: boolean;
+}
+
+/**
+ * Reads the journal into `unread` and `events`, and returns the children that have not reported an outcome. It keeps no
+ * step results in memory.
+ */
+async function readJournal(
+  store: RunStore,
+  job: StoredQueueJob,
+  unread: UnreadSignals,
+  events: EventMarks,
+): Promise<OpenChild[]> {
+  const open = new Map<string, OpenChild>();
+  const byCall = new Map<string, string>();
+  const { id } = JSON.parse(job.data) as RunData;
+  for await (const item of store.items(job.id, 'journal', listStartsOf(job).journal)) {
+    if (item.kind === 'starting') open.set(childKey(item.child), { ...item.child, isStarting: true });
+    events.addItem(item);
+    if (isNote(item)) continue;
+    unread.addEntry(item);
+    if (!('call' in item) || workflowTraitsOf(item.call).work !== 'child') continue;
+    if (item.kind === 'waiting') {
+      const child = { workflow: item.workflow!, id: keyOf(store.workflow, id, item.call, item.epoch) };
+      byCall.set(workflowCallKey(item.call), childKey(child));
+      open.set(childKey(child), { ...child, isStarting: false });
+    } else if (item.kind === 'done' || item.kind === 'failed') open.delete(byCall.get(workflowCallKey(item.call))!);
+  }
+  return [...open.values()];
+}
+
+async function terminateChild(
+  { context, timeoutMs }: RunStore,
+  { workflow, id, isStarting }: OpenChild,
+): Promise<void> {
+  const store = context.state(RunStores).of(workflow, timeoutMs);
+  // The child may not exist yet. A placeholder takes its id and is terminated, so the parent's worker cannot add it.
+  if (isStarting)
+    await store.jobQueue.addJobs([
+      runJob(context, workflow, { id, version: 1 }, { delayMs: PLACEHOLDER_DELAY_MS }, NO_CALLER),
+    ]);
+  await terminate(store, id);
+}

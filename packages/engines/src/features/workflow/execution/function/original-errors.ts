@@ -1,0 +1,55 @@
+/**
+ * Remembers the values that were originally thrown, for the `onFailed` hook. The journal and the function only get
+ * serialised copies of errors, so that a replay sees the same errors. The original is available only in the process
+ * that threw it.
+ */
+import { workflowCallKey } from '@quorate/patterns/workflow';
+import { type ErrorDetails, errorDetailsOf, errorFromDetails } from '../../../../runtime/errors/error-details.ts';
+import type { Entry, Note } from '../../storage/format.ts';
+
+/** Maps an error's details, and each error that was rebuilt from them, to the value that was originally thrown. */
+const originals = new WeakMap<object, unknown>();
+
+/**
+ * Like `errorDetailsOf`, and remembers `thrown` as the original of the details. If `thrown` came from `copyToThrow`,
+ * the original of that copy is remembered instead.
+ */
+export function detailsOfThrown(thrown: unknown): ErrorDetails {
+  const details = errorDetailsOf(thrown);
+  originals.set(details, originals.get(thrown as object) ?? thrown);
+  return details;
+}
+
+/**
+ * Like `errorFromDetails`, and links the new error to its original. A failed call throws this copy into the function.
+ */
+export function copyToThrow(details: ErrorDetails): Error {
+  const copy = errorFromDetails(details);
+  if (originals.has(details)) originals.set(copy, originals.get(details));
+  return copy;
+}
+
+export const originalOf = (details: ErrorDetails): unknown => originals.get(details) ?? errorFromDetails(details);
+
+const keyOf = (entry: Entry): string =>
+  `${entry.kind} ${entry.atMs} ${'call' in entry ? workflowCallKey(entry.call) : ''}`;
+
+/**
+ * Keeps the link to an original error while its entry is written. The journal parses each record that it has written
+ * before applying it, which creates new objects for the errors.
+ */
+export class WrittenErrors {
+  #unread: Map<string, unknown> | undefined;
+
+  written(item: Entry | Note): void {
+    if (!('error' in item) || !originals.has(item.error!)) return;
+    this.#unread ??= new Map();
+    this.#unread.set(keyOf(item), originals.get(item.error!));
+  }
+
+  read(entry: Entry): void {
+    if (this.#unread === undefined || !('error' in entry) || !this.#unread.has(keyOf(entry))) return;
+    originals.set(entry.error!, this.#unread.get(keyOf(entry)));
+    this.#unread.delete(keyOf(entry));
+  }
+}

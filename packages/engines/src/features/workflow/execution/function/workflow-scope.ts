@@ -1,0 +1,314 @@
+/** Builds the `wf` of a workflow function. It validates the arguments of calls, and passes them on as tasks. */
+import { ANY, guardMethods, type Refuse, rejects, throws } from '@quorate/patterns/base';
+import type { WorkflowCall } from '@quorate/patterns/workflow';
+import { invalid, shown } from '../../../../runtime/errors/engine-error.ts';
+import { errorDetailsOf } from '../../../../runtime/errors/error-details.ts';
+import {
+  checkFrom,
+  checkFunction,
+  checkKnown,
+  checkName,
+  clampDuration,
+} from '../../../../runtime/validation/arguments.ts';
+import { type StreamReference, sourceOf } from '../../../queue/producer/triggers.ts';
+import { JOB_OPTIONS } from '../../../queue-jobs/job-options.ts';
+import { isContract } from '../../contract.ts';
+import type { EventQuery } from '../../events/scan.ts';
+import { ATTEMPT_OPTIONS, checkAttempts } from '../../options.ts';
+import type {
+  WorkflowAttemptOptions,
+  WorkflowCallOptions,
+  WorkflowChildOptions,
+  WorkflowLimitOptions,
+  WorkflowReceiveOptions,
+  WorkflowRequest,
+  WorkflowScope,
+  WorkflowWaitOptions,
+} from '../../scope.ts';
+import { type Outcome, type RunLimits, storable, storableInput } from '../../storage/format.ts';
+import { ANY_VERSION } from '../../versions/any-version.ts';
+import { follow, isCancellable, raceOf } from '../promises/call-promises.ts';
+import { checkLimits, LIMIT_OPTIONS } from '../steps/step-gate.ts';
+
+const CALL_OPTIONS = { cleanup: true } as const;
+const RECEIVE_OPTIONS = { ...CALL_OPTIONS, timeoutMs: true } as const;
+const WAIT_OPTIONS = { ...RECEIVE_OPTIONS, key: true, when: true } as const;
+const STEP_OPTIONS = { ...CALL_OPTIONS, ...ATTEMPT_OPTIONS, ...LIMIT_OPTIONS, compensate: true } as const;
+const CHILD_OPTIONS = {
+  ...CALL_OPTIONS,
+  ...JOB_OPTIONS.child,
+  deadlineMs: true,
+  tags: true,
+  compensate: true,
+} as const;
+
+/**
+ * The argument checks for the `wf` methods that take no options. The other methods check their arguments as part of the
+ * call, so that the error names the call.
+ */
+const WITHOUT_OPTIONS = {
+  now: throws(),
+  random: throws(),
+  patched: throws(ANY),
+  progress: throws(ANY),
+  restart: rejects(ANY),
+  race: rejects(ANY),
+};
+const REQUEST = { reply: rejects(ANY), reject: rejects(ANY) };
+
+type Callback = (...parameters: unknown[]) => unknown;
+
+/** The validated arguments of a call. */
+export interface CallArguments {
+  readonly isCleanup: boolean;
+  readonly waitMs?: number | undefined;
+  readonly endMs?: number | undefined;
+  /** Builds the result of a receive that returns more than the value of its signal. */
+  readonly wrap?: (value: unknown, replyTo: string | undefined) => unknown;
+  /** The request that a reply answers. */
+  readonly replyTo?: string | undefined;
+  readonly work?: Callback;
+  readonly compensate?: Callback | undefined;
+  readonly attempts?: WorkflowAttemptOptions;
+  readonly limits?: WorkflowLimitOptions | undefined;
+  readonly child?: ChildSpec;
+  readonly events?: EventQuery;
+}
+
+export interface ChildSpec {
+  readonly workflow: string;
+  readonly version: number;
+  readonly limits: RunLimits | undefined;
+  readonly input: unknown;
+  readonly isCleanup: boolean;
+  readonly options: Omit<WorkflowChildOptions, 'compensate' | 'cleanup'>;
+}
+
+/** A call that has not ended, as its branch sees it. */
+export interface BranchCall {
+  /** Called when the branch has lost a race, or is awaited again. */
+  review(): void;
+  /** Called when the branch is cancelled. */
+  stop(): void;
+}
+
+/** A function that was passed to `wf.race()`. */
+export class Branch {
+  readonly #parent: Branch | undefined;
+  /** The branch's calls that have not ended, including those of the branches within it. */
+  readonly #calls = new Set<BranchCall>();
+  #isCancelled = false;
+  #isAwaited = true;
+
+  constructor(parent: Branch | undefined) {
+    this.#parent = parent;
+  }
+
+  get isCancelled(): boolean {
+    return this.#isCancelled || this.#parent?.isCancelled === true;
+  }
+
+  /**
+   * Whether the outcomes of the branch's calls are wanted. True after a cancellation too, because the branch's function
+   * still needs the outcomes of its cleanup calls.
+   */
+  get isAwaited(): boolean {
+    return this.#isCancelled || (this.#isAwaited && this.#parent?.isAwaited !== false);
+  }
+
+  add(call: BranchCall): void {
+    this.#calls.add(call);
+    this.#parent?.add(call);
+  }
+
+  delete(call: BranchCall): void {
+    this.#calls.delete(call);
+    this.#parent?.delete(call);
+  }
+
+  setAwaited(isAwaited: boolean): void {
+    this.#isAwaited = isAwaited;
+    for (const call of this.#calls) call.review();
+  }
+
+  cancel(): void {
+    this.#isCancelled = true;
+    for (const call of this.#calls) call.stop();
+  }
+}
+
+/**
+ * Receives the calls that a function makes through `wf`. An invalid call is a defect, because every replay repeats it.
+ */
+export interface ScopeTarget {
+  /** @param validate Throws if the arguments are invalid. */
+  call(
+    type: WorkflowCall['type'],
+    name: string,
+    branch: Branch | undefined,
+    validate: () => CallArguments,
+  ): Promise<never>;
+  reportProgress(value: unknown): void;
+  readonly isReplaying: boolean;
+  now(): number;
+  random(): number;
+  patched(name: string): boolean;
+  /** @param validate Returns the input, or throws if it is invalid. */
+  requestRestart(validate: () => unknown): Promise<never>;
+  sendReply(replyTo: string, outcome: Outcome, name: string): Promise<void>;
+  /** Reports an invalid call, and returns the promise for it. */
+  refuse(what: string, error: unknown): Promise<never>;
+}
+
+/** Builds the `wf` of a function or a branch. Its methods are bound, so that the function can destructure it. */
+export function scopeOf(id: string, target: ScopeTarget, branch?: Branch): WorkflowScope<unknown> {
+  const refuse: Refuse = (method, objection) => target.refuse(`wf.${method}()`, invalid(objection));
+  const step =
+    (type: 'step' | 'transaction') =>
+    (
+      name: string,
+      work: unknown,
+      options: WorkflowAttemptOptions & WorkflowCallOptions & WorkflowLimitOptions & { compensate?: unknown } = {},
+    ): Promise<never> =>
+      target.call(type, name, branch, () => {
+        checkFunction('work', work);
+        return {
+          isCleanup: isCleanup(options, STEP_OPTIONS),
+          work: work as Callback,
+          compensate: compensationOf(options.compensate),
+          attempts: checkAttempts(options),
+          limits: checkLimits(options),
+        };
+      });
+  const receive = (
+    name: string,
+    options: WorkflowReceiveOptions = {},
+    more?: Pick<CallArguments, 'wrap'>,
+  ): Promise<never> =>
+    target.call('receive', name, branch, () => ({
+      ...more,
+      isCleanup: isCleanup(options, RECEIVE_OPTIONS),
+      waitMs: options.timeoutMs === undefined ? undefined : durationOf('timeoutMs', options.timeoutMs),
+    }));
+  // A reply counts as a cleanup call, which runs even after a cancellation, because the request's sender is waiting.
+  const reply = (name: string, replyTo: string | undefined, outcomeOf: () => Outcome): Promise<void> =>
+    target.call('reply', name, undefined, () => {
+      const outcome = outcomeOf();
+      const work = async (): Promise<void> => {
+        if (replyTo !== undefined) await target.sendReply(replyTo, outcome, name);
+      };
+      return { isCleanup: true, replyTo, work };
+    });
+  const requestOf = (name: string, value: unknown, replyTo: string | undefined): WorkflowRequest =>
+    guardMethods<WorkflowRequest>(
+      {
+        value,
+        reply: (result) => reply(name, replyTo, () => ({ kind: 'done', value: storable('the reply', result) })),
+        reject: (error) => reply(name, replyTo, () => ({ kind: 'failed', error: errorDetailsOf(error) })),
+      },
+      REQUEST,
+      refuse,
+    );
+  const scope: WorkflowScope<unknown> = {
+    id,
+    get isReplaying() {
+      return target.isReplaying;
+    },
+    now: () => target.now(),
+    random: () => target.random(),
+    patched: (name) => target.patched(name),
+    restart: (input) => target.requestRestart(() => storableInput('the input', input)),
+    step: step('step'),
+    transaction: step('transaction'),
+    progress: (value) => target.reportProgress(value),
+    sleep: (name, ms, options = {}) =>
+      target.call('sleep', name, branch, () => ({
+        isCleanup: isCleanup(options, CALL_OPTIONS),
+        waitMs: durationOf('ms', ms),
+      })),
+    sleepUntil: (name, time, options = {}) =>
+      target.call('sleep', name, branch, () => ({ isCleanup: isCleanup(options, CALL_OPTIONS), endMs: timeOf(time) })),
+    receive: (name: string, options?: WorkflowReceiveOptions) => receive(name, options),
+    request: (name: string, options?: WorkflowReceiveOptions) =>
+      receive(name, options, { wrap: (value, replyTo) => requestOf(name, value, replyTo) }),
+    waitFor: (name: string, stream: StreamReference, options: WorkflowWaitOptions<never>) =>
+      target.call('waitFor', name, branch, () => {
+        const call = { isCleanup: isCleanup(options ?? {}, WAIT_OPTIONS) };
+        const { key, when, timeoutMs } = options ?? {};
+        if (when !== undefined) checkFunction('when', when);
+        return {
+          ...call,
+          waitMs: timeoutMs === undefined ? undefined : durationOf('timeoutMs', timeoutMs),
+          events: { source: sourceOf(stream), key: checkName(key, 'key'), when: when as EventQuery['when'] },
+        };
+      }),
+    child: (name, workflow, input, options = {}) =>
+      target.call('child', name, branch, () => {
+        if (!isContract(workflow) && typeof workflow?.start !== 'function')
+          throw invalid(`the workflow must come from shared.workflow() or defineWorkflow(), and is ${shown(workflow)}`);
+        const call = { isCleanup: isCleanup(options, CHILD_OPTIONS), compensate: compensationOf(options.compensate) };
+        const { compensate: _compensate, cleanup: _cleanup, ...rest } = options;
+        const {
+          name,
+          version = ANY_VERSION,
+          limits,
+        } = workflow as { name: string; version?: number; limits?: RunLimits };
+        return {
+          ...call,
+          child: {
+            workflow: name,
+            version,
+            limits,
+            input: storableInput('the input', input),
+            isCleanup: call.isCleanup,
+            options: rest,
+          },
+        };
+      }),
+    race: (members) => {
+      try {
+        checkMembers(members);
+      } catch (error) {
+        return target.refuse('wf.race()', error);
+      }
+      const promises = members.map((member) => {
+        if (typeof member !== 'function') return member as Promise<unknown>;
+        const own = new Branch(branch);
+        return follow(new Promise((resolve) => resolve(member(scopeOf(id, target, own)))), own);
+      });
+      return raceOf(promises) as Promise<never>;
+    },
+  };
+  return guardMethods(scope, WITHOUT_OPTIONS, refuse);
+}
+
+function checkMembers(members: unknown): void {
+  if (!Array.isArray(members) || members.length === 0)
+    throw invalid(`it takes an array that is not empty, not ${shown(members)}`);
+  const index = members.findIndex((each) => (typeof each === 'function' ? each.length === 0 : !isCancellable(each)));
+  if (index >= 0)
+    throw invalid(
+      `member ${index} could not be cancelled: pass the promise of a wf call, or a function that makes its calls through its parameter, such as (wf) => approve(wf)`,
+    );
+}
+
+function isCleanup(options: WorkflowCallOptions, known: Readonly<Record<string, true>>): boolean {
+  checkKnown('options', options, known);
+  const { cleanup = false } = options;
+  if (typeof cleanup !== 'boolean') throw invalid(`cleanup must be true or false, not ${shown(cleanup)}`);
+  return cleanup;
+}
+
+function compensationOf(compensate: unknown): Callback | undefined {
+  if (compensate !== undefined) checkFunction('compensate', compensate);
+  return compensate as Callback | undefined;
+}
+
+/** Validates a duration. A negative one counts as 0, because it usually comes from a deadline that has passed. */
+const durationOf = (what: string, ms: number): number => (ms < 0 ? 0 : clampDuration(checkFrom(what, ms, 0)));
+
+function timeOf(time: Date | number): number {
+  const ms = typeof time === 'number' || time instanceof Date ? new Date(time).getTime() : Number.NaN;
+  if (!Number.isNaN(ms)) return ms;
+  throw invalid(`the time must be a valid Date, or milliseconds since the Unix epoch, not ${shown(time)}`);
+}

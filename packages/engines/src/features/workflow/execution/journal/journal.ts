@@ -1,0 +1,285 @@
+/**
+ * Writes the journal of a claimed run, in order, and retries what fails. The kernel gets an entry once it is durable.
+ *
+ * A failover can lose the last writes but keep the claim. So each write names the record before it and the last message
+ * that was read, and the store refuses it unless it has both. A replica has a prefix of all writes, so a record that is
+ * stored also proves that everything its writer had read is stored. See docs/internals/workflows.md#failovers.
+ */
+
+import { continuedJournal } from '@quorate/patterns/workflow';
+import type { JournalWrite } from '../../../../ports/journal-store.ts';
+import type { ListLengths } from '../../../../ports/queue-store.ts';
+import { EngineError } from '../../../../runtime/errors/engine-error.ts';
+import { type CallWithEpoch, pendingRedrive } from '../../control/redrive-plan.ts';
+import type { ChildRun, Entry, Note, Proof } from '../../storage/format.ts';
+import { digestOf } from '../../storage/proofs.ts';
+import { itemText, RECORD_LENGTH } from '../../storage/records.ts';
+import type { ClaimedRun } from '../claimed-run.ts';
+import { Diverged, JournalReader } from './journal-reader.ts';
+
+export type { ClaimedRun };
+
+/** Holds the next position of the journal for a transaction. Other writes wait until `end()` is called. */
+export interface Reservation {
+  /** Returns the write that the transaction must make. */
+  writeOf(entry: Entry): JournalWrite;
+  /** Whether `writeOf` has been called. */
+  readonly isUsed: boolean;
+  /** Call this once the transaction has committed. It passes the transaction's entry to the kernel. */
+  confirm(): void;
+  /**
+   * Call this if the transaction has failed, but may have committed. Writes `entry` only if the position is still free.
+   */
+  resolve(entry: Entry): Promise<void>;
+  end(): void;
+}
+
+export const claimLost = (): EngineError => new EngineError('lease-lost', 'this worker no longer has the run');
+
+/**
+ * The longest record that a proof may name, because each child reads that record. If the last record is longer, a
+ * checkpoint is written, and the proof names the checkpoint.
+ */
+const PROOF_MAX_LENGTH = 2000;
+
+/** The longest journal record that is stored with the release of its run, instead of in a request of its own. */
+const CARRIED_MAX_LENGTH = 2048;
+
+/** The entries that say that the function has ended. */
+const ENDINGS: readonly string[] = ['aborted', 'returned'];
+
+/** A record that has not been sent yet, and that further entries may join. */
+interface OpenRecord {
+  readonly texts: string[];
+  length: number;
+  closesInbox: boolean;
+  /**
+   * Set if the record has the timeout of a receive, or the end of a sleep while a receive is open. `untilMs` is the
+   * latest of those deadlines. `seen` is how many records of the inbox had been read at the first of them.
+   */
+  timeout: { readonly untilMs: number; readonly seen: number } | undefined;
+}
+
+export class Journal extends JournalReader {
+  hasWritten = false;
+  #open: { readonly record: OpenRecord; readonly written: Promise<void> } | undefined;
+  /** Settles when all writes so far have. After a failure, all later ones fail too. */
+  #tail: Promise<void> = Promise.resolve();
+
+  /** Reads the journal and the inbox. A run that has exceeded its limits is read only in part. */
+  async load(beforeRedrive: (calls: readonly CallWithEpoch[]) => Promise<void>): Promise<void> {
+    if (this.run.data.redrive === undefined) return void (await Promise.all([this.readJournal(false), this.refresh()]));
+    this.stored = [];
+    if (!(await this.readJournal(false))) return;
+    const redrive = pendingRedrive(this.run.data, this.stored, this.#nowMs);
+    if (redrive !== undefined) await beforeRedrive(redrive.calls).then(() => this.append(redrive.entry));
+    this.continued = continuedJournal(this.stored);
+    this.stored = undefined;
+    this.apply(this.continued.entries.splice(0));
+    await this.refresh();
+  }
+
+  /**
+   * Returns the proof for a write to a parent or a child. It names the journal's last record. Returns undefined if the
+   * backend never loses a write.
+   */
+  async proof(): Promise<Proof | undefined> {
+    const { definition, jobId } = this.run;
+    if (definition.context.backend.guarantees.afterFailover === 'kept') return undefined;
+    if ((this.journalState.last?.length ?? Infinity) > PROOF_MAX_LENGTH) await this.checkpoint();
+    const position = this.journalState.length - 1;
+    return { workflow: definition.name, jobId, position, digest: digestOf(jobId, position, this.journalState.last!) };
+  }
+
+  /** Writes a record without entries. Returns its position, which is exact only if no other write is in flight. */
+  async checkpoint(): Promise<number> {
+    await this.note({ kind: 'checkpoint', atMs: this.#nowMs });
+    return this.journalState.length - 1;
+  }
+
+  note(note: Note): Promise<void> {
+    return this.#join(note).written;
+  }
+
+  /**
+   * Continues under a new claim after `suspend()`, and reads only the new records. Returns false if the stored journal
+   * differs from what this object has read or written. Then this object and its kernel are of no further use.
+   */
+  async resume(run: ClaimedRun): Promise<boolean> {
+    this.run = run;
+    this.hasWritten = false;
+    const [journal, inbox] = await Promise.allSettled([this.readJournal(true), this.refresh()]);
+    if (journal.status === 'rejected' && journal.reason instanceof Diverged) return false;
+    for (const read of [journal, inbox]) if (read.status === 'rejected') throw read.reason;
+    return true;
+  }
+
+  /**
+   * Resolves when the entry is durable. Entries keep the order of these calls.
+   *
+   * @param isRestarting Whether the run goes on after the end of its function, and so still accepts signals.
+   */
+  append(entry: Entry, isRestarting: boolean = false): Promise<void> {
+    const { record, written } = this.#join(entry);
+    record.closesInbox ||= ENDINGS.includes(entry.kind) && !(isRestarting && entry.kind === 'returned');
+    const untilMs = this.waits.deadlinePassedBy(entry);
+    if (untilMs !== undefined)
+      record.timeout = {
+        untilMs: Math.max(untilMs, record.timeout?.untilMs ?? 0),
+        seen: record.timeout?.seen ?? this.seen,
+      };
+    return written;
+  }
+
+  /**
+   * Passes entries to the kernel before they are durable, and returns the write that stores them. The caller must pass
+   * that write to `send` or to the settlement. Returns undefined, and does nothing, if the entries must go through
+   * `append`.
+   *
+   * The entries must deliver nothing to the function, and no other write may be in flight.
+   */
+  anticipate(entries: readonly Entry[]): JournalWrite | undefined {
+    const write = this.#writeOf(`[${entries.map((entry) => this.#textOf(entry))}]`);
+    if (write.lastRead !== undefined || write.record.length > CARRIED_MAX_LENGTH) return undefined;
+    this.#written(write);
+    return write;
+  }
+
+  send(write: JournalWrite): Promise<void> {
+    this.#tail = this.#tail.then(() => this.#send(() => this.run.store.append(write, this.run.ttlMs), write));
+    return this.#tail;
+  }
+
+  /** Records that these children are about to be added, so that `terminate()` finds them whenever it is called. */
+  async announce(children: readonly ChildRun[]): Promise<void> {
+    const atMs = this.#nowMs;
+    await Promise.all(
+      children.map(({ workflow, id }) => this.note({ kind: 'starting', child: { workflow, id }, atMs })),
+    );
+  }
+
+  /**
+   * Prepares the release of a waiting run, with a checkpoint if it has read messages since its last write. Returns the
+   * `follows` of the settlement: the minimum length of the stored journal.
+   */
+  async suspend(): Promise<ListLengths> {
+    if (this.seen > this.proven) await this.checkpoint();
+    return this.follows;
+  }
+
+  /**
+   * Prepares the completion of the run. If there may be unread signals, it closes the inbox and reads them. Returns the
+   * `follows` of the settlement: the minimum length of the stored journal, and the maximum length of the inbox.
+   */
+  async finish(): Promise<ListLengths> {
+    // The usual case needs no write. If a signal arrives now, the store rejects the completion, and the run replays.
+    if (this.messages.unread.count === 0 && !this.isStale && this.seen === this.proven)
+      return { journal: this.journalState.length, inbox: this.seen };
+    const { record, written } = this.#join({ kind: 'checkpoint', atMs: this.#nowMs });
+    record.closesInbox = true;
+    await written;
+    if (this.isStale) await this.read('inbox', false, (each) => this.received(each));
+    return { ...this.follows, inbox: this.seen };
+  }
+
+  /** Waits for the earlier writes, and then lets a transaction write one entry. */
+  async reserve(): Promise<Reservation> {
+    const earlier = this.#tail;
+    const { promise: ended, resolve: end } = Promise.withResolvers<void>();
+    this.#open = undefined;
+    this.#tail = earlier.then(() => ended);
+    this.#tail.catch(() => {});
+    await earlier;
+    let write: JournalWrite | undefined;
+    return {
+      get isUsed() {
+        return write !== undefined;
+      },
+      writeOf: (entry) => {
+        write = this.#writeOf(`[${this.#textOf(entry)}]`);
+        return write;
+      },
+      confirm: () => this.#written(write!),
+      resolve: (entry) => this.#resolve(entry),
+      end,
+    };
+  }
+
+  get #nowMs(): number {
+    return Math.round(this.run.definition.context.serverClock.now());
+  }
+
+  /** Adds an item to the record that will be written next. */
+  #join(item: Entry | Note): { readonly record: OpenRecord; readonly written: Promise<void> } {
+    const text = this.#textOf(item);
+    if (this.#open === undefined || this.#open.record.length + text.length > RECORD_LENGTH) {
+      const record: OpenRecord = { texts: [], length: 0, closesInbox: false, timeout: undefined };
+      this.#tail = this.#tail.then(() => this.#flush(record));
+      this.#open = { record, written: this.#tail };
+    }
+    this.#open.record.texts.push(text);
+    this.#open.record.length += text.length + 1;
+    return this.#open;
+  }
+
+  async #flush(record: OpenRecord): Promise<void> {
+    if (this.#open?.record === record) this.#open = undefined;
+    const { store, ttlMs } = this.run;
+    if (record.timeout !== undefined && store.acceptsTransactions) await this.#checkTimeout(record.timeout);
+    const write = this.#writeOf(`[${record.texts}]`, record.closesInbox || undefined);
+    await this.#send(() => store.append(write, ttlMs), write);
+    this.#written(write);
+  }
+
+  /**
+   * Runs before a timeout is recorded. Throws if a transaction committed a signal before the deadline, and the kernel
+   * had not seen that signal. The run is then released, and its replay receives the signal.
+   */
+  async #checkTimeout({ untilMs, seen }: NonNullable<OpenRecord['timeout']>): Promise<void> {
+    const { store, jobId } = this.run;
+    await this.relayCommitted(untilMs);
+    const isOvertaken = await this.persist(async () => {
+      for await (const message of store.items(jobId, 'inbox', seen))
+        if (message.kind === 'signal' && message.isTransactional && message.atMs <= untilMs) return true;
+      return false;
+    });
+    if (isOvertaken) throw claimLost();
+  }
+
+  /**
+   * Writes `entry` at the reserved position unless the transaction has filled it, and reads the position back. The
+   * store's `append` waits for the transaction to end and never overwrites, so what is read is final.
+   */
+  async #resolve(entry: Entry): Promise<void> {
+    const { store, ttlMs } = this.run;
+    const write = this.#writeOf(`[${this.#textOf(entry)}]`);
+    await this.#send(() => store.appendAlone(write, ttlMs), write);
+    await this.readJournal(false);
+  }
+
+  #writeOf(record: string, closesInbox?: true): JournalWrite {
+    const { jobId: id, claimId } = this.run;
+    const lastRead = this.seen > this.proven ? { position: this.seen - 1, record: this.inboxState.last! } : undefined;
+    return { id, claimId, position: this.journalState.length, record, lastRead, inboxSeen: this.seen, closesInbox };
+  }
+
+  async #send(append: () => Promise<number | undefined>, { record }: JournalWrite): Promise<void> {
+    const { definition, isOver } = this.run;
+    if (isOver) throw claimLost();
+    const asOfMs = definition.context.serverClock.now();
+    const inboxLength = await this.persist(append, record.length);
+    if (inboxLength === undefined) throw claimLost();
+    if (inboxLength > this.seen) this.isStale = true;
+    else this.kernel.received([], asOfMs);
+  }
+
+  #written({ record, lastRead }: JournalWrite): void {
+    if (lastRead !== undefined) this.proven = lastRead.position + 1;
+    if (this.recorded(record) > 0) this.hasWritten = true;
+  }
+
+  #textOf(item: Entry | Note): string {
+    this.errors.written(item);
+    return itemText(this.run.definition.context.values, 'call' in item ? this.kernel.order.stamp(item) : item);
+  }
+}

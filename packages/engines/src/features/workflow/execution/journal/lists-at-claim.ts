@@ -1,0 +1,62 @@
+/**
+ * A claim's response includes the ends of the run's journal and inbox. This serves the first read of each list from
+ * that response, which saves a request.
+ */
+import type { ClaimedLists, JournalRead } from '../../../../ports/journal-store.ts';
+import type { Context } from '../../../../runtime/context.ts';
+import type { HeldJob } from '../../../queue/worker/attempt.ts';
+import type { Records } from '../../storage/run-batches.ts';
+
+/**
+ * How long the inbox from the claim's response may be used. A run that waits longer for a worker slot reads its inbox
+ * again, because it may have been cancelled meanwhile. The time counts from the response's arrival, since a new read
+ * would spend just as long in transit. The journal needs no limit, because only the claim's holder can change it.
+ */
+const WAIT_MAX_MS = 20;
+
+export class ListsAtClaim {
+  readonly #context: Context<unknown>;
+  readonly #claim: Pick<HeldJob, 'claimedAt' | 'receivedAt'>;
+  #lists: ClaimedLists | undefined;
+  readonly #taken = new Set<JournalRead['list']>();
+
+  constructor(context: Context<unknown>, claim: Pick<HeldJob, 'job' | 'claimedAt' | 'receivedAt'>) {
+    this.#context = context;
+    this.#claim = claim;
+    this.#lists = claim.job.lists;
+  }
+
+  /**
+   * The age of the data that the next read of the inbox returns: the time since the claim, or 0 if the store is asked.
+   */
+  get inboxAgeMs(): number {
+    return this.#has('inbox') ? this.#now - this.#claim.claimedAt : 0;
+  }
+
+  /** Call this when the lists are known to have changed. */
+  discard(): void {
+    this.#lists = undefined;
+  }
+
+  /**
+   * Returns the records of a list from position `from`, or undefined if the caller must read them from the store. Only
+   * the first read of each list is served.
+   */
+  take(list: 'journal' | 'inbox', from: number): Records | undefined {
+    if (!this.#has(list)) return undefined;
+    this.#taken.add(list);
+    const { [list]: end, isWithoutKeyJobs } = this.#lists!;
+    if (from >= end.length) return { records: [], isComplete: true, isWithoutKeyJobs };
+    if (from < end.length - 1 || end.last === undefined) return undefined;
+    return { records: [end.last], isComplete: true, isWithoutKeyJobs };
+  }
+
+  #has(list: JournalRead['list']): boolean {
+    if (this.#lists === undefined || this.#taken.has(list)) return false;
+    return list === 'journal' || this.#now - this.#claim.receivedAt <= WAIT_MAX_MS;
+  }
+
+  get #now(): number {
+    return this.#context.env.clock.monotonic();
+  }
+}

@@ -1,0 +1,72 @@
+/**
+ * Protects runs in older storage formats, whose functions may now make their calls in a different order.
+ *
+ * The release that wrote format 2 delayed some `await`s. Calls with one name are told apart only by their order, and
+ * the journal does not say which part of the function has made each. If concurrent parts make calls with one name in
+ * one turn, they could now get each other's results.
+ */
+import type { AsyncLocalStorage } from 'node:async_hooks';
+import type { WorkflowReplay } from '@quorate/patterns/workflow';
+import { invalid } from '../../../../runtime/errors/engine-error.ts';
+
+/**
+ * The name of an internal patch, as for `wf.patched()`. It marks a journal whose concurrent calls with one name were
+ * all first made without delayed `await`s, so that their order needs no check.
+ */
+const NATIVE_ORDER = 'quorate/native-order';
+
+export const RECEIVE_ADVICE =
+  'the release that started this run served them in their order, unless the first had lost a race. If it has, use wf.race(). To give the signal to the later one, set acceptsNewOrder on the workflow. Then redrive the run';
+
+/** A call, and the one before it in its part of the function. */
+interface Made {
+  readonly turn: object;
+  readonly previous: Made | undefined;
+}
+
+/**
+ * The latest call that the running code is certain to follow. Code after an `await` inherits it through its context.
+ */
+let lastCall: AsyncLocalStorage<Made> | undefined;
+
+type Kernel = Pick<WorkflowReplay, 'patched' | 'hasPatch' | 'hasCaughtUp'>;
+
+export class CallOrder {
+  readonly #kernel: Kernel;
+  readonly #isNew: boolean;
+  /** The last call of each name in this turn. */
+  #turn = new Map<string, Made>();
+
+  /** @param isNew Whether no worker has executed anything of the run. */
+  constructor(kernel: Kernel, isNew: boolean) {
+    this.#kernel = kernel;
+    this.#isNew = isNew;
+  }
+
+  beginTurn(): void {
+    this.#turn = new Map();
+  }
+
+  /**
+   * Throws if a call may now get a different occurrence than when the journal was written. That is possible if a
+   * concurrent part of the function has made a call with the same name in this turn.
+   */
+  check(name: string): void {
+    if (this.#kernel.hasPatch(NATIVE_ORDER)) return;
+    lastCall ??= new (process.getBuiltinModule('node:async_hooks').AsyncLocalStorage)<Made>();
+    const inherited = lastCall.getStore();
+    const made = { turn: this.#turn, previous: inherited?.turn === this.#turn ? inherited : undefined };
+    const namesake = this.#turn.get(name);
+    this.#turn.set(name, made);
+    lastCall.enterWith(made);
+    if (namesake === undefined) return;
+    for (let earlier = made.previous; earlier !== undefined; earlier = earlier.previous)
+      if (earlier === namesake) return;
+    // The order is safe if the older release cannot have run this turn: the run is new, or the turn follows an outcome
+    // that this worker has recorded. The patch records that for later replays.
+    if ((this.#isNew || this.#kernel.hasCaughtUp) && this.#kernel.patched(NATIVE_ORDER)) return;
+    throw invalid(
+      'concurrent parts of the function make this call, and the release that started the run may have numbered them in another order, which would swap their results. If each part awaits the same things before the call, set acceptsNewOrder on the workflow. Otherwise make the calls in the order of the timeline, without an await between them. Then redrive the run',
+    );
+  }
+}

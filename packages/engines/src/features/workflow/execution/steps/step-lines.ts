@@ -1,0 +1,87 @@
+/**
+ * The lines in which the steps of all workflows wait for their limits. The lines only decide the order of the steps.
+ * The semaphore and the rate limiter enforce the limits.
+ */
+import { workflowCallKey } from '@quorate/patterns/workflow';
+import type { Context } from '../../../../runtime/context.ts';
+import { fingerprintOf } from '../../../../runtime/fingerprint.ts';
+import { UNFINISHED } from '../../../queue/management/keyed-jobs.ts';
+import { type Line, WaitLines } from '../../../queue/wait-lines.ts';
+import type { WorkflowLimitOptions } from '../../scope.ts';
+import { TICKET_QUEUE } from '../../storage/format.ts';
+import { listStartsOf } from '../../storage/generations.ts';
+import { RunStores } from '../../storage/run-store.ts';
+
+const STAGES = ['permit', 'share', 'rate'] as const;
+export type Stage = (typeof STAGES)[number];
+
+export type WaitingStep = readonly [workflow: string, jobId: string, callKey: string];
+
+/** The time allowed for waking a step. A rate limit's line has as many slots as the limit admits steps in this time. */
+const WAKE_MS = 300;
+/**
+ * How long after its ticket got a slot a step is first checked, to see whether it still needs the ticket. The first
+ * value is for a step that has been woken, the second for one that has moved on to wait in another line.
+ */
+const WOKEN_CHECK_MS = 1000;
+const WAITING_CHECK_MS = 10_000;
+
+/**
+ * Returns the lines that a step passes, in order:
+ *
+ * - `permit` waits for the concurrency limit of `key`. This line is separate for each rate limit, so that one
+ *   rate limit cannot block the steps of another.
+ * - `share` lets only a few steps of `key` into the next line, so that keys take turns.
+ * - `rate` waits for the rate limit, and is shared by all keys.
+ */
+export function linesOf(key: string, { rateLimit, concurrentMax }: WorkflowLimitOptions): Line<Stage>[] {
+  const lineOf = (stage: Stage, slots: number, checkMs: number): Line<Stage> => {
+    const parts = [stage, stage === 'rate' ? '' : key, rateLimit?.name];
+    return { stage, key: fingerprintOf([parts]).slice(0, 24), slots, checkMs };
+  };
+  if (rateLimit === undefined) return [lineOf('permit', concurrentMax!, WOKEN_CHECK_MS)];
+  const intervalMs = rateLimit.windowMs / rateLimit.capacity;
+  const slots = Math.min(999, Math.ceil(WAKE_MS / intervalMs));
+  return [
+    ...(concurrentMax === undefined ? [] : [lineOf('permit', concurrentMax, WAITING_CHECK_MS)]),
+    lineOf('share', slots + 1, WAITING_CHECK_MS),
+    lineOf('rate', slots, Math.ceil(Math.min(WOKEN_CHECK_MS, Math.max(WAKE_MS, intervalMs)))),
+  ];
+}
+
+export class StepLines extends WaitLines<WaitingStep, Stage> {
+  constructor(context: Context<unknown>) {
+    const stores = context.state(RunStores);
+    /**
+     * Wakes a step's run by ending the delay of its job. Returns false if the run is executing, because its job cannot
+     * be changed then. That run may still suspend without having seen that its ticket has a slot.
+     */
+    const wake = async ([workflow, jobId]: WaitingStep): Promise<boolean> => {
+      const store = stores.of(workflow);
+      const due = { delayMs: 0, runAtMs: undefined };
+      return (await store.request(() => store.port.update(store.queue, [jobId], { due }))) !== 0;
+    };
+    super(context, {
+      queue: TICKET_QUEUE,
+      stages: STAGES,
+      wake,
+      async isWaiting(step, { sinceMs, isWoken }) {
+        const [workflow, jobId, callKey] = step;
+        const store = stores.of(workflow);
+        const run = await store.job(jobId);
+        if (run === undefined || !UNFINISHED.includes(run.state)) return false;
+        const isUnclaimed = isWoken && (run.startedAtMs ?? 0) < sinceMs;
+        // The run has been woken, but no worker has been free to claim it. Drop its ticket, because the limit would
+        // stay unused while the line waited for this run.
+        if (isUnclaimed && run.state === 'waiting') return false;
+        // The run was woken but is still delayed, so a failover may have lost the wake-up.
+        if (isUnclaimed && run.state === 'delayed') await wake(step);
+        if (context.serverClock.now() - sinceMs < WOKEN_CHECK_MS) return true;
+        let kind = run.state === 'running' ? 'waiting' : undefined;
+        for await (const item of store.items(jobId, 'journal', listStartsOf(run).journal))
+          if ('call' in item && workflowCallKey(item.call) === callKey) kind = item.kind;
+        return kind === 'waiting' || kind === 'running';
+      },
+    });
+  }
+}

@@ -1,0 +1,71 @@
+/** Chooses the version of a run that was started by a process without the workflow's code. */
+import { reasonOf } from '@quorate/patterns/base';
+import type { QueueOutcome } from '../../../ports/queue-store.ts';
+import { isCallbackFailure } from '../../../runtime/errors/classify.ts';
+import { checkSize } from '../../../runtime/values/size.ts';
+import { VALUE_MAX_BYTES } from '../../queue-jobs/new-jobs.ts';
+import type { Definition, WorkflowStartOptions } from '../options.ts';
+import { type Requested, type RunData, runJob, storedLimits } from '../storage/format.ts';
+import { type RunCode, replacementOf } from '../storage/next-run.ts';
+import type { RunStore } from '../storage/run-store.ts';
+import { MissingVersions } from './missing-versions.ts';
+
+/**
+ * The version of a run that was started without the code, until it is claimed. Its job has no version, so any worker
+ * may claim it.
+ */
+export const ANY_VERSION = 0;
+
+const CODEC_RETRY_MS = 5000;
+const TOTAL_MAX = 2 ** 30;
+
+/** Starts a run unless it exists. A worker applies its schema and its codec when it claims the run. */
+export async function startAnyVersion(
+  store: RunStore,
+  id: string,
+  input: unknown,
+  options: WorkflowStartOptions & Requested = {},
+): Promise<void> {
+  await store.starts.add([runJob(store.context, store.workflow, { id, version: ANY_VERSION, input }, options)]);
+}
+
+/** Returns this worker's version, or a higher one that only other running workers have. Never rejects. */
+export async function newestVersion({ context, name, version, functions }: Definition): Promise<number> {
+  const running = await context.state(MissingVersions).versionsOf(name);
+  return Math.max(version, ...running.filter((each) => !functions.has(each)));
+}
+
+export const newestCode = async (definition: Definition): Promise<RunCode> => ({
+  version: await newestVersion(definition),
+  limits: storedLimits(definition),
+});
+
+/**
+ * Completes the start of a run that was added without the workflow's code, or that replaces a finished run. Returns a
+ * settlement that stores the payload with a version, limits and an encoded input, and releases the run to the workers
+ * with that version. The settlement also drops the records of a replaced run.
+ */
+export async function completeStart(definition: Definition, { replacing, ...data }: RunData): Promise<QueueOutcome> {
+  const { values, warnings } = definition.context;
+  const { version, limits } = data.version === ANY_VERSION ? await newestCode(definition) : data;
+  try {
+    // An input that cannot be decoded stays as it is.
+    const run = { ...values.unpack(data, ['input'], 'inspect'), version, limits };
+    const text = checkSize('the input', JSON.stringify(values.pack(run, ['input'])), VALUE_MAX_BYTES);
+    const { journal = 0, inbox = 0 } = data.restart ?? {};
+    // The job's signal counters include the signals of the replaced run, and their share is unknown. Subtracting a very
+    // large number resets the counters to 0.
+    const dropped = replacing === undefined ? 0 : TOTAL_MAX;
+    const signals = { count: dropped, sizeBytes: dropped };
+    const restart = { data: text, journalFrom: Math.max(0, journal - 1), inboxFrom: inbox, signals };
+    const claim = replacing && replacementOf(replacing.context);
+    return { kind: 'release', delayMs: 0, version, follows: { journal }, restart, ...claim };
+  } catch (error) {
+    if (isCallbackFailure(error)) {
+      const message = `workflow ${definition.name} cannot encode an input, and keeps trying: ${reasonOf(error)}`;
+      warnings.once('QUORATE_WORKFLOW', message, { error });
+      return { kind: 'release', delayMs: CODEC_RETRY_MS };
+    }
+    return { kind: 'fail', error: values.encodeText(reasonOf(error)) };
+  }
+}
