@@ -28,7 +28,7 @@ async function readSite(): Promise<ReadonlyMap<string, SiteFile>> {
     const names = await readdir(SITE);
     return new Map(await Promise.all(names.map(async (name) => [name, await readOne(name)] as const)));
   } catch (cause) {
-    throw new Error('the lab has not been built: run npm run build', { cause });
+    throw new Error('the lab has not been built: run npm run build:pages', { cause });
   }
 }
 
