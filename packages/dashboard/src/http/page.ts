@@ -44,8 +44,7 @@ async function textOf(name: string): Promise<string> {
     const { SITE } = await import('../site.ts');
     return await readFile(new URL(name, SITE), 'utf8');
   } catch (cause) {
-    throw new Error("the dashboard's files were not found: if the program is bundled, mark quorate as external", {
-      cause,
-    });
+    const advice = 'if the program is bundled, mark quorate as external; in a clone, run npm run build:pages';
+    throw new Error(`the dashboard's files were not found: ${advice}`, { cause });
   }
 }

@@ -19,17 +19,20 @@ export const READY = -2;
 
 /** An event at a point in virtual time. Subclasses hold their data in fields, which avoids allocating closures. */
 export abstract class SimEvent {
-  readonly code: EventCode;
+  // The constructor creates these fields, because V8 is slow to define fields in a class that has many subclasses.
+  declare readonly code: EventCode;
   /** The id of the node on which it happens, or -1 for the world itself. */
-  readonly nodeId: number;
+  declare readonly nodeId: number;
   /** The heap index, `IDLE` or `READY`. Managed by the queue. */
-  slot: number = IDLE;
+  declare slot: number;
   /** The scheduling order, which breaks ties and is part of the digest. Managed by the queue. */
-  sequence = 0;
+  declare sequence: number;
 
   constructor(code: EventCode, nodeId: number) {
     this.code = code;
     this.nodeId = nodeId;
+    this.slot = IDLE;
+    this.sequence = 0;
   }
 
   abstract fire(): void;

@@ -1,4 +1,8 @@
-/** Time zone arithmetic. A local time is represented as the UTC timestamp with the same clock reading. */
+/**
+ * Time zone arithmetic. A local time is represented as the UTC timestamp with the same clock reading.
+ *
+ * It uses `Intl` instead of `Temporal`, which some builds of Node.js 26 lack, such as conda-forge's.
+ */
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import type { Warnings } from '../../runtime/warnings.ts';
 
