@@ -12,10 +12,10 @@ import { program } from '../peers/own-server.fixture.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const WAIT = { timeout: 120_000, interval: 200 };
-/** The arguments of Node.js in the start script. The build before them has already run. */
+/** The arguments of Node.js in the start script. */
 const START: string[] = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
-  .scripts.start.split('&& node ')[1]
-  .split(' ');
+  .scripts.start.split(' ')
+  .slice(1);
 
 const [CHROMIUM, ETCDCTL, REDIS_CLI] = ['chromium', 'etcdctl', 'redis-cli'].map((name) => program(name));
 const lacksPrograms = [CHROMIUM, ETCDCTL, REDIS_CLI].includes(undefined);

@@ -6,7 +6,7 @@
  */
 import { parseArgs } from 'node:util';
 import { buildDashboard } from '../lab/dashboard.js';
-import { buildLab } from '../lab/main.js';
+import { buildLab } from '../lab/lab.js';
 
 const { values: options } = parseArgs({ options: { pages: { type: 'boolean' } } });
 

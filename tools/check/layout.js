@@ -191,9 +191,9 @@ const MAY_DO_IO = {
 /** Code that is bundled with its imports, which may therefore be development dependencies. The value says where. */
 export const IN_ONE_FILE = {
   'packages/dashboard/src/page/': 'bundled into one script by tools/lab/dashboard.js',
-  'packages/lab/src/no-cluster/': 'bundled into live.js by tools/lab/main.js',
-  'packages/lab/src/data/': 'bundled into data.js and data-worker.js by tools/lab/main.js',
-  'packages/lab/src/histories/': 'bundled into histories.js and histories-worker.js by tools/lab/main.js',
+  'packages/lab/src/no-cluster/': 'bundled into live.js by tools/lab/lab.js',
+  'packages/lab/src/data/': 'bundled into data.js and data-worker.js by tools/lab/lab.js',
+  'packages/lab/src/histories/': 'bundled into histories.js and histories-worker.js by tools/lab/lab.js',
   'packages/cli/src/certificates/make.ts':
     'is bundled with its library into the command, by tools/build/rolldown.config.js',
   'packages/cli/src/commands/support/columns.ts': 'is bundled with its library into the command',
@@ -201,9 +201,9 @@ export const IN_ONE_FILE = {
   'packages/engines/src/runtime/values/': 'is bundled with its library, which Jest could not load as an ES module',
   'packages/env/src/node/text-encoding.ts': 'is bundled with its library, which Jest could not load as an ES module',
   'packages/gateways/src/etcd/protobuf/': 'is bundled with the few modules that it uses of its library',
-  'packages/lab/src/page/': 'bundled into index.js by tools/lab/main.js',
-  'packages/lab/src/learn/': 'bundled into learn.js and transfer-worker.js by tools/lab/main.js',
-  'packages/lab/src/parts/': "bundled into the pages' shared chunk by tools/lab/main.js",
+  'packages/lab/src/page/': 'bundled into index.js by tools/lab/lab.js',
+  'packages/lab/src/learn/': 'bundled into learn.js and transfer-worker.js by tools/lab/lab.js',
+  'packages/lab/src/parts/': "bundled into the pages' shared chunk by tools/lab/lab.js",
 };
 
 /** Permitted uses of globals in pure packages, with the reason. An entry that is no longer needed is an error. */

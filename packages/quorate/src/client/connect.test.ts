@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { CoreError } from '@quorate/cluster/client';
 import { afterAll, afterEach, expect, test, vi } from 'vitest';
-import { startNode } from '../node/start-node.ts';
+import { startNode } from '../node/start.ts';
 import { connect, withAdvice } from './connect.ts';
 
 const dataDir = mkdtempSync(`${tmpdir()}/quorate-connect-`);

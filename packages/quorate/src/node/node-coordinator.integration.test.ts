@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { startNode } from './start-node.ts';
+import { startNode } from './start.ts';
 
 test('an embedded node has one coordinator, whose locks stop() releases', async () => {
   const dataDir = await mkdtemp(join(tmpdir(), 'quorate-'));

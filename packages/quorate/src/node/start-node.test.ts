@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { expect, test } from 'vitest';
-import { startNode } from './start-node.ts';
+import { startNode } from './start.ts';
 
 test('rejects with address-in-use for whichever port is in use', async () => {
   const other = createServer();

@@ -33,7 +33,7 @@ import { version } from '../version.ts';
 import { AuditFile } from './audit-file.ts';
 import { livePages } from './dashboard.ts';
 import { dataMetrics } from './data-metrics.ts';
-import { NodeCoordinator, type NodeSharedOptions } from './node-coordinator.ts';
+import type { NodeSharedOptions } from './node-coordinator.ts';
 import { rangeMetrics } from './range-metrics.ts';
 import { rangesConfigOf } from './range-settings.ts';
 import { type Sharing, sharingOf } from './shared-data.ts';
@@ -128,22 +128,21 @@ export interface RunningNode extends AsyncDisposable, Sharing {
   readonly removed: Promise<void>;
   /**
    * Shuts down gracefully: hands shared data over for at most `handoffTimeoutMs`, transfers leadership, finishes
-   * requests
-   * in flight and closes all ports. Idempotent.
+   * requests in flight and closes all ports. Idempotent.
    */
   stop(): Promise<void>;
 }
 
+/** A cluster member without a coordinator. `quorate serve` needs none, and so does not load the features. */
+export type Server = Omit<RunningNode, 'shared' | typeof Symbol.asyncDispose>;
+
 /**
  * Starts a cluster member. Rejects if a setting is invalid, a port is in use, or the data directory belongs to another
  * node or process.
+ *
+ * @param listeners Replace the listeners given by `host`, `httpPort` and `etcdPort`.
  */
-export function startNode(given: StartNodeSettings): Promise<RunningNode> {
-  return startWith(given, undefined);
-}
-
-/** Like `startNode`, but explicit listeners can replace those given by `host`, `httpPort` and `etcdPort`. */
-export async function startWith(given: StartNodeSettings, listeners: Listeners | undefined): Promise<RunningNode> {
+export async function startServer(given: StartNodeSettings, listeners?: Listeners): Promise<Server> {
   const { signal, ...others } = given ?? {};
   const asked = { ...others, httpPort: portOf(given?.httpPort), etcdPort: portOf(given?.etcdPort) };
   const settings = settingsOf(asked);
@@ -367,14 +366,11 @@ interface Parts {
   readonly auditFile: AuditFile | undefined;
 }
 
-function running({ node, listeners, addresses, env, data, auditFile }: Parts): RunningNode {
+function running({ node, listeners, addresses, env, data, auditFile }: Parts): Server {
   let stopping: Promise<void> | undefined;
   const client: RunningNode['client'] = (options) =>
     node.client({ ...(options?.user === undefined ? loginFrom(process.env) : {}), ...options });
-  const coordinator = new NodeCoordinator(client);
   const stop = async (): Promise<void> => {
-    // Locks can be released only while the node is running.
-    await coordinator.close();
     // Close the gateways first, so that they accept no request that the node can no longer serve.
     await Promise.all(listeners.map((gateway) => gateway.close()));
     await node.stop();
@@ -384,7 +380,6 @@ function running({ node, listeners, addresses, env, data, auditFile }: Parts): R
   return {
     name: node.core.status.name,
     client,
-    shared: (options) => coordinator.get(options),
     get status() {
       return node.core.status;
     },
@@ -398,6 +393,5 @@ function running({ node, listeners, addresses, env, data, auditFile }: Parts): R
     fatal: data === undefined ? node.fatal : Promise.race([node.fatal, data.fatal]),
     removed: node.removed,
     stop: () => (stopping ??= stop()),
-    [Symbol.asyncDispose]: () => (stopping ??= stop()),
   };
 }

@@ -5,7 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { certify } from '@quorate/cli/certificates/directory';
 import { afterAll, expect, test, vi } from 'vitest';
-import { type StartNodeSettings, startNode } from './start-node.ts';
+import { startNode } from './start.ts';
+import type { StartNodeSettings } from './start-node.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'quorate-sharing-'));
 afterAll(() => rmSync(directory, { recursive: true }));

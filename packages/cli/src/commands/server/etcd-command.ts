@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { Command } from 'commander';
 import { settingTable } from 'quorate/internal/config/setting-table';
 import { SettingsError } from 'quorate/internal/config/settings-error';
-import { type StartNodeSettings, startWith } from 'quorate/internal/node/start-node';
+import { type StartNodeSettings, startServer } from 'quorate/internal/node/start-node';
 import { version } from 'quorate/internal/version';
 import { variableName } from '../../config/load-settings.ts';
 import { ownSettings } from '../../etcd-flags/own-settings.ts';
@@ -43,7 +43,7 @@ export function etcdCommand(): Command {
           expectNoEtcd(settings);
           const all = { ...ownSettings(process.env), ...settings, etcdVersion };
           ignoreSighup(all);
-          return { name: settings.name, start: () => startWith(all, listeners) };
+          return { name: settings.name, start: () => startServer(all, listeners) };
         });
         exitSoon();
       })

@@ -1,7 +1,7 @@
 import type { NodeSettings } from 'quorate/internal/config/node-settings';
 import { portKeys } from 'quorate/internal/config/setting-table';
 import { SettingsError } from 'quorate/internal/config/settings-error';
-import { pagesFrom, type RunningNode, startNode } from 'quorate/internal/node/start-node';
+import { pagesFrom, type Server, startServer } from 'quorate/internal/node/start-node';
 import { loadSettings, type SettingSources } from '../../config/load-settings.ts';
 import type { ServeMessage } from '../../dev/supervised-process.ts';
 import { writeError } from '../support/output.ts';
@@ -24,7 +24,7 @@ export async function runServe(sources: SettingSources): Promise<number> {
     const settings = loadSettings(sources);
     expectPortsApart(settings);
     ignoreSighup(settings);
-    return { name: settings.name, start: () => startNode(settings) };
+    return { name: settings.name, start: () => startServer(settings) };
   });
 }
 
@@ -38,7 +38,7 @@ export function ignoreSighup({ auditLog }: Partial<Pick<NodeSettings, 'auditLog'
 
 interface Runnable {
   readonly name: string;
-  start(): Promise<RunningNode>;
+  start(): Promise<Server>;
 }
 
 /**
@@ -59,7 +59,7 @@ export async function runNode(prepare: () => Runnable): Promise<number> {
 async function serve({ name, start }: Runnable): Promise<number> {
   pagesFrom(() => import('quorate/internal/node/pages'));
   const stopped = untilStopSignal();
-  let node: RunningNode;
+  let node: Server;
   try {
     const started = await Promise.race([start(), stopped]);
     // Stopped during start-up. Nothing was acknowledged yet, so the next start can treat the disk as it would after a

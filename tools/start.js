@@ -1,0 +1,23 @@
+/** `npm start`: bundles the web pages, and runs `quorate dev` with the sample shop. Arguments go to that command. */
+import { fork } from 'node:child_process';
+import { once } from 'node:events';
+import { enableCompileCache, flushCompileCache } from 'node:module';
+import { constants, setPriority } from 'node:os';
+
+// Each of the six processes would strip the types of the same files. Two processes do it once, into a shared cache.
+process.env['NODE_COMPILE_CACHE'] ??= enableCompileCache().directory ?? '';
+const features = fork(new URL(import.meta.resolve('@quorate/cli/commands/dashboard/dashboard-command')));
+const { buildDashboard } = await import('./lab/dashboard.js');
+const [{ main }] = await Promise.all([
+  import('@quorate/cli/main'),
+  import('@quorate/cli/commands/server/serve'),
+  once(features, 'exit'),
+  buildDashboard(),
+]);
+flushCompileCache();
+
+// The lab's pages take longer to bundle, and the shop does not need them.
+const pages = fork(new URL('build/main.js', import.meta.url), ['--pages']);
+if (pages.pid !== undefined) setPriority(pages.pid, constants.priority.PRIORITY_LOW);
+
+await main([...process.argv.slice(0, 2), 'dev', '--app', 'examples/orders/demo.ts', ...process.argv.slice(2)]);
