@@ -17,7 +17,7 @@ import type { QueueClaimRequest, QueueRetention } from './queue-store.ts';
 export type DueQuery =
   | { readonly kind: 'outbox' | 'lease'; readonly name: string }
   | ({ readonly kind: 'queue'; readonly name: string } & Pick<QueueClaimRequest, 'versions' | 'keyQueue'>)
-  | ({ readonly kind: 'retention'; readonly name: string } & Omit<QueueRetention, 'keepMax' | 'keepDeadMax'>)
+  | ({ readonly kind: 'retention'; readonly name: string } & Omit<QueueRetention, `keep${string}Max`>)
   | {
       readonly kind: 'stream';
       readonly name: string;

@@ -185,8 +185,10 @@ export interface QueueRetention {
    * completion. `add` skips such an id, and reads ignore it. If not set, existing ids are kept for `keepMs`.
    */
   readonly keepIdsMs?: number | undefined;
-  /** Only this many of the latest completed jobs are kept, and as many cancelled ones. */
+  /** Only this many of the latest completed jobs are kept. */
   readonly keepMax?: number | undefined;
+  /** Only this many of the latest cancelled jobs are kept. Default: `keepMax`. */
+  readonly keepCancelledMax?: number | undefined;
   /** Only this many of the latest dead letters are kept. */
   readonly keepDeadMax?: number | undefined;
 }

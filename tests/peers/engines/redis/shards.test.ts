@@ -245,6 +245,15 @@ describe.skipIf(program === undefined)('with shards', () => {
     expect(await queue.counts()).toMatchObject({ completed: 24 });
   });
 
+  test('keepMax counts cancelled jobs apart from completed ones, which are in other shards', async () => {
+    const queue = open().queue('jobs', SHARDS);
+    await queue.addMany(numbers(20).map((data) => ({ data })));
+    expect(await queue.cancelAll()).toBe(20);
+    await queue.addMany(numbers(30).map((data) => ({ data, key: 'one' })));
+    await queue.work(() => {}, { keepMax: 24 }).stopWhenEmpty();
+    expect(await queue.counts()).toMatchObject({ completed: 24, cancelled: 20 });
+  });
+
   test('a repeated claim returns the jobs of its first attempt', async () => {
     const shared = open();
     await shared.queue('jobs', SHARDS).addMany(numbers(50).map((data) => ({ data })));

@@ -101,14 +101,11 @@ export function shardedQueue(shards: ShardSet): ShardedQueue {
   };
 }
 
-/**
- * Maintains all shards. `keepMax` is divided among them in proportion to their completed jobs, and `keepDeadMax` in
- * proportion to their dead letters.
- */
+/** Maintains all shards. The limit for each state is divided among them in proportion to their jobs in that state. */
 async function maintain(shards: ShardSet, retention: QueueRetention): Promise<boolean> {
   const { queues } = shards.store;
-  const { keepMax, keepDeadMax } = retention;
-  const isLimited = (keepMax ?? keepDeadMax) !== undefined;
+  const { keepMax, keepCancelledMax = keepMax, keepDeadMax } = retention;
+  const isLimited = (keepMax ?? keepCancelledMax ?? keepDeadMax) !== undefined;
   const counts = isLimited ? await shards.toAll((name) => queues.counts(name, Number.MAX_SAFE_INTEGER)) : [];
   const shareOf = (max: number, shard: number, state: QueueJobState): number => {
     const total = sumOf(counts.map((each) => each[state]));
@@ -118,6 +115,7 @@ async function maintain(shards: ShardSet, retention: QueueRetention): Promise<bo
     queues.maintain(name, {
       ...retention,
       keepMax: keepMax && shareOf(keepMax, shard, 'completed'),
+      keepCancelledMax: keepCancelledMax && shareOf(keepCancelledMax, shard, 'cancelled'),
       keepDeadMax: keepDeadMax && shareOf(keepDeadMax, shard, 'dead'),
     }),
   );

@@ -261,7 +261,8 @@ select to_json(array(select jsonb_object_keys(${GIVEN}) collate "C" except selec
    * The statement of `maintain`. `$2` to `$4` are `keepMs`, `keepDeadMs` and `keepIdsMs`. It commits without waiting
    * for the disk. If a crash undoes its work, that work is due again. A claim that depends on it flushes both commits.
    */
-  maintain({ keepMax, keepDeadMax, keepIdsMs }: QueueRetention, floors: Floors | undefined): string {
+  maintain(retention: QueueRetention, floors: Floors | undefined): string {
+    const { keepMax, keepCancelledMax = keepMax, keepDeadMax, keepIdsMs } = retention;
     const { queueJob: job, asyncCommit } = this.#tables;
     const due = (state: string, ageMs: string = '0', floorMs?: number): string => `select id from ${job}
     where ${inState(state)} ${since(floorMs)} and due_at <= ${after(`-${ageMs}`)} order by due_at ${limit(MAINTAIN_MAX)} for update skip locked`;
@@ -278,7 +279,7 @@ select to_json(array(select jsonb_object_keys(${GIVEN}) collate "C" except selec
   where id = any (array(${due('running', '0', floors?.timed)})) ${CHANGED}
 ), outdated as materialized (
   select array(${due('completed', '$2', floors?.completed)}) || array(${due('cancelled', '$2')}) || array(${due('dead', '$3')})
-    || array(${due('expired', '$4')})${beyond('completed', keepMax)}${beyond('cancelled', keepMax)}${beyond('dead', keepDeadMax)} as ids
+    || array(${due('expired', '$4')})${beyond('completed', keepMax)}${beyond('cancelled', keepCancelledMax)}${beyond('dead', keepDeadMax)} as ids
 ), affordable as materialized (
   select ${this.#affordable('outdated')} as ids
 ), deleted as (

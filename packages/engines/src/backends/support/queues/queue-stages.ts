@@ -25,9 +25,10 @@ export const rankOf = (version: number): bigint => BigInt(version) * BigInt(VERS
 /** How long the jobs in a state are kept, and how many. */
 export function retentionOf(
   state: EndedJobState,
-  { keepMs, keepDeadMs, keepIdsMs = keepMs, keepMax, keepDeadMax }: QueueRetention,
+  { keepMs, keepDeadMs, keepIdsMs = keepMs, keepMax, keepCancelledMax = keepMax, keepDeadMax }: QueueRetention,
 ): { readonly ms: number; readonly max: number | undefined } {
   if (state === 'expired') return { ms: keepIdsMs, max: undefined };
+  if (state === 'cancelled') return { ms: keepMs, max: keepCancelledMax };
   return state === 'dead' ? { ms: keepDeadMs, max: keepDeadMax } : { ms: keepMs, max: keepMax };
 }
 

@@ -19,7 +19,7 @@ end
 local most = math.max(
   deleteOld('expired', input.keepIdsMs or input.keepMs),
   deleteOld('completed', input.keepMs, input.keepMax, input.keepIdsMs),
-  deleteOld('cancelled', input.keepMs, input.keepMax),
+  deleteOld('cancelled', input.keepMs, input.keepCancelledMax or input.keepMax),
   deleteOld('dead', input.keepDeadMs, input.keepDeadMax))
 commitAndDeleteIfUnused()
 return cjson.encode({hasMore = most == MAINTAIN_MAX or recordsLeft <= 0, exists = redis.call('exists', META) == 1})
