@@ -1,8 +1,8 @@
 /** `npm start`: bundles the web pages, and runs `quorate dev` with the sample shop. Arguments go to that command. */
 import { fork } from 'node:child_process';
+import { subscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { enableCompileCache, flushCompileCache } from 'node:module';
-import { constants, setPriority } from 'node:os';
 
 // Each of the six processes would strip the types of the same files. Two processes do it once, into a shared cache.
 process.env['NODE_COMPILE_CACHE'] ??= enableCompileCache().directory ?? '';
@@ -16,8 +16,7 @@ const [{ main }] = await Promise.all([
 ]);
 flushCompileCache();
 
-// The lab's pages take longer to bundle, and the shop does not need them.
-const pages = fork(new URL('build/main.js', import.meta.url), ['--pages']);
-if (pages.pid !== undefined) setPriority(pages.pid, constants.priority.PRIORITY_LOW);
+// The lab's pages would delay the start by seconds, and neither the shop nor its dashboard needs them.
+subscribe('quorate.dev.ready', () => fork(new URL('build/main.js', import.meta.url), ['--pages']));
 
 await main([...process.argv.slice(0, 2), 'dev', '--app', 'examples/orders/demo.ts', ...process.argv.slice(2)]);

@@ -1,3 +1,4 @@
+import { channel } from 'node:diagnostics_channel';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { certify } from '../certificates/directory.ts';
@@ -12,6 +13,8 @@ import { Supervisor } from './supervisor.ts';
 
 const script = fileURLToPath(new URL('../../../quorate/bin/quorate.js', import.meta.url));
 const CERTIFICATE_DAYS = 365;
+/** Announces that the application is up. The repository's `npm start` postpones work until then. */
+const applicationReady = channel('quorate.dev.ready');
 
 /** Runs a local cluster with one process per node until a stop signal arrives. Resolves with the exit status. */
 export async function runDev(options: DevOptions): Promise<number> {
@@ -69,6 +72,7 @@ export async function runDev(options: DevOptions): Promise<number> {
       supervise(clients, () => {
         const processes = running.flatMap((supervisor) => supervisor.processes);
         process.stdout.write(applicationSummary(nodes, application, processes, options));
+        applicationReady.publish(undefined);
       });
     };
     onStopSignal(['SIGINT', 'SIGTERM', 'SIGHUP'], interrupted);
