@@ -14,9 +14,12 @@ const ROUNDING_MS = 2;
 export class MemoryQueues extends ModelQueues {
   readonly #clock: Clock;
   readonly #startedAt: number;
-  /** The wall time at which the model's clock was 0. It is cached, so that every read reports the same job times. */
+  /**
+   * The wall time at which the `now` of `QueueModel` was 0. It converts the due times of jobs to wall times. It is
+   * cached, so that rounding does not change those times from one read to the next.
+   */
   #originMs: number = Number.NEGATIVE_INFINITY;
-  /** Only the queues that contain jobs or are paused. */
+  /** The table of each queue, by name. A queue has an entry only while it contains jobs or is paused. */
   readonly #tables = new Map<string, MemoryJobTable>();
 
   constructor(clock: Clock) {

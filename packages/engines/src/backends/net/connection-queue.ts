@@ -3,7 +3,10 @@ import { ConcurrencyLimiter } from '../../runtime/limiter/concurrency-limiter.ts
 
 const LANES = { other: 0, urgent: 1 } as const;
 
-/** The requests that wait for a connection to one address. Urgent ones have their own lane. */
+/**
+ * Limits the concurrent requests to one address to `connections`, and queues the others. Urgent requests wait in a
+ * separate lane.
+ */
 export class ConnectionQueue {
   /** The number of responses from this address so far. */
   responses = 0;

@@ -6,8 +6,8 @@ import type { Job } from './job.ts';
 import { isStopping } from './transitions.ts';
 
 /**
- * Returns the ids of the new jobs (`specs`) that the existing `jobs` use with a different fingerprint. A cancelled job
- * that is being replaced is not compared.
+ * Returns the ids for which a new job in `specs` and an existing job in `jobs` have different fingerprints. A cancelled
+ * job that is being replaced is not compared.
  */
 export function usedIdsOf(specs: readonly NewQueueJob[], jobs: readonly Job[]): UsedIds | undefined {
   if (jobs.length === 0) return undefined;

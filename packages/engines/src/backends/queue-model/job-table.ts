@@ -22,7 +22,10 @@ export interface JobRange {
  */
 export interface JobTable {
   isPaused: boolean;
-  /** Returns the next position, a positive integer. It is greater than the positions of all jobs that still exist. */
+  /**
+   * Returns a new number for a job's `seq` or `place`. It is a positive integer, greater than those of all existing
+   * jobs.
+   */
   nextPosition(): number;
   get(id: string): Job | undefined;
   /** Inserts or replaces a job's record. The payload and the result change only if `values` has them. */
@@ -41,7 +44,7 @@ export interface JobTable {
   scan(range: JobRange, limit: number, isReversed?: boolean): Job[];
   /** Counts the jobs of a range, and may stop at `limit`. */
   count(range: JobRange, limit: number): number;
-  /** Like `scan` and `count`, for the `termKeys` of all jobs. */
+  /** `scanTerms` and `countTerms` are like `scan` and `count`, for the index of search terms (see `termKeys`). */
   scanTerms(range: KeyRange, limit: number): string[];
   countTerms(range: KeyRange, limit: number): number;
 }
@@ -63,7 +66,7 @@ export const idlePrefix = (key: string): string => `idle/${keyDigits(key)}/`;
 export const deadPrefix = (key: string): string => `#${keyDigits(key)}/`;
 export const dedupePrefix = (key: string): string => `${encodeURIComponent(key)}/`;
 
-/** The position of a job within its stage. */
+/** Returns the sort key that orders a job among the jobs in the same stage. */
 export function stageOrder(job: Job): string {
   const { stage, place, seq, due } = job;
   if (stage === 'ready' || stage === 'suspect') return claimOrder(job);

@@ -10,7 +10,7 @@ import { isFinished, type JobStage, publicState } from '../support/queues/queue-
  */
 export interface Job {
   readonly id: string;
-  /** The position at which it was added. */
+  /** Orders the jobs of a queue by when they were added. */
   readonly seq: string;
   /** The job's position among the claimable jobs of its priority, or among the finished ones. */
   readonly place: string;
@@ -29,7 +29,7 @@ export interface Job {
   readonly key?: string | undefined;
   /** The number of slots of its key. */
   readonly limit: number;
-  /** Whether it is in the line of its key, or has a slot. */
+  /** `line` if the job waits for a slot of its key, and `slot` if it has one. */
   readonly turn?: 'line' | 'slot' | undefined;
   readonly dedupe?: string | undefined;
   readonly claim?: string | undefined;
@@ -44,7 +44,10 @@ export interface Job {
   /** Set if the application chose the job's id. */
   readonly named?: true | undefined;
   readonly fingerprint?: string | undefined;
-  /** The number and total size of the signals in the inbox. `closed` is set if the inbox refuses further signals. */
+  /**
+   * `signals` and `signalBytes` are the number and total size of the signals in the job's inbox. `closed` is set if the
+   * inbox refuses further signals.
+   */
   readonly signals?: number | undefined;
   readonly signalBytes?: number | undefined;
   readonly closed?: true | undefined;
@@ -81,15 +84,16 @@ export const haveSameTerms = (a: Job | undefined, b: Job | undefined): boolean =
 export const rankKey = (priority: number): string => hex(PRIORITY_MAX - priority, 3);
 
 /**
- * Starts the {@link claimOrder} of a job that has a version, so that each version is one range of the index. It sorts
- * after any {@link rankKey}, and so after all jobs without a version.
+ * The first character of the {@link claimOrder} of a job that has a version. The version's digits follow, so each
+ * version is one range of the index. The letter sorts after any {@link rankKey}, and so after all jobs without a
+ * version.
  */
 const VERSIONED = 'v';
 const VERSION_DIGITS = 13;
 const versionKey = (version: number | undefined): string =>
   version === undefined ? '' : VERSIONED + hex(version, VERSION_DIGITS);
 
-/** The position of a claimable job within its stage. */
+/** Returns the sort key of a claimable job within its stage: by version, then descending priority, then `place`. */
 export const claimOrder = ({ version, priority, place }: Job): string =>
   versionKey(version) + rankKey(priority) + place;
 
@@ -107,7 +111,7 @@ export const beyondRank = (order: string): string =>
 /** Sorts claimable jobs by descending priority and then by place. It ignores their versions. */
 export const byUrgency = (a: Job, b: Job): number => b.priority - a.priority || (a.place < b.place ? -1 : 1);
 
-/** The positions from `from` up to, but not including, `to`. */
+/** A range of sort keys within one stage, from `from` up to, but not including, `to`. */
 export interface Span {
   readonly from: string;
   readonly to: string;
@@ -119,11 +123,17 @@ export const versionSpans = (versions: readonly number[] = []): Span[] => [
   ...versions.map((version) => ({ from: versionKey(version), to: `${versionKey(version)}~` })),
 ];
 
-/** Whether the job is delayed, and has left the line of its unordered key until it is due. */
+/**
+ * Whether a delayed job has a key, but neither has a slot nor waits for one. That is the case until the job is due, if
+ * its key has several slots.
+ */
 export const isIdle = ({ stage, key, turn }: Job): boolean =>
   stage === 'delayed' && key !== undefined && turn === undefined;
 
-/** Orders the jobs that wait for a slot of one key. Priorities never reorder an ordered key. */
+/**
+ * Returns the sort key of a job among those that wait for a slot of its key: by descending priority, then by `seq`. An
+ * ordered key, which has one slot, ignores priorities.
+ */
 export const lineOrder = ({ limit, priority, seq }: Job): string => rankKey(limit > 1 ? priority : 0) + seq;
 
 export const exceeds = ({ size, resultSize = 0 }: Job, valueMaxBytes: number = Number.POSITIVE_INFINITY): boolean =>

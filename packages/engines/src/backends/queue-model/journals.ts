@@ -17,8 +17,8 @@ import type { QueueModel } from './queue-model.ts';
 import { type Moment, reopened, scheduled } from './transitions.ts';
 
 /**
- * Returns the job's record after a write to its journal, or undefined if the write is refused. Returns `job` unchanged
- * if the journal already has a record at that position.
+ * Returns the `Job` as it is after a write to its journal, or undefined if the write is refused. Returns `job`
+ * unchanged if the journal already has a record at the write's `position`.
  */
 export function appended(job: Job, { claimId, position, lastRead, closesInbox }: JournalWrite): Job | undefined {
   const length = job.journal ?? 0;
@@ -29,7 +29,10 @@ export function appended(job: Job, { claimId, position, lastRead, closesInbox }:
   return closesInbox ? { ...next, closed: true } : next;
 }
 
-/** Like `appended`, for the output. */
+/**
+ * Returns the `Job` as it is after a write to its output, or undefined if the write is refused. Returns `job` unchanged
+ * if the output already has a record at the write's `position`.
+ */
 export function emitted(job: Job, { claimId, position, dropBefore = 0 }: OutputWrite): Job | undefined {
   const length = job.output ?? 0;
   if (job.claim !== claimId || position > length) return undefined;
@@ -44,7 +47,10 @@ export const inboxStateOf = ({ stage, closed, signals = 0, signalBytes = 0 }: Jo
   signalBytes,
 });
 
-/** Returns the job's record after a write to its inbox, or undefined if the write is refused. */
+/**
+ * Returns the `Job` as it is after a write to its inbox, or undefined if the write is refused. A delayed job becomes
+ * due now, if the write is urgent or the job has been claimed before.
+ */
 export function posted(before: Job, write: InboxWrite, at: Moment): Job | undefined {
   const state = inboxStateOf(before);
   if (!isStored(inboxResultOf(state, write))) return undefined;

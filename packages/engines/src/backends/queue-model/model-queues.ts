@@ -66,9 +66,9 @@ export abstract class ModelQueues<Tx = never> implements QueueStore<Tx> {
   exchange(queue: string, settlements: readonly QueueSettlement[], claim?: QueueClaimRequest): Promise<QueueExchange> {
     return this.write(queue, (model) => {
       const exchange = model.exchange(settlements, claim);
-      // Decides whether to wake other workers. A worker that also claims takes the jobs that its settlements have
-      // unblocked, so no wake-up is needed unless its claim is limited to `versions`. Settlements without a claim may
-      // have unblocked jobs that this worker will not take.
+      // `hasQueued` decides whether other workers are woken. Settlements can make jobs claimable. If this worker also
+      // claims, it takes those jobs itself, so nobody is woken. A claim with `versions` may be unable to take them, so
+      // in that case the model's own value is kept.
       if (claim?.versions === undefined) model.hasQueued = claim === undefined && settlements.length > 0;
       return exchange;
     });
@@ -201,7 +201,10 @@ export abstract class ModelQueues<Tx = never> implements QueueStore<Tx> {
     yield* this.#finished.listen(queue, signal);
   }
 
-  /** Like `endings`, this must be overridden by a store that other processes share. */
+  /**
+   * Announces the output records that this store object appends. If other processes share the store, the subclass must
+   * override it, as it must `endings`.
+   */
   async *outputs(queue: string, signal: AbortSignal): AsyncGenerator<void, void> {
     yield;
     yield* this.#emitted.listen(queue, signal);

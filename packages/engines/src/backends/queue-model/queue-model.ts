@@ -37,7 +37,10 @@ const UNLIMITED = Number.MAX_SAFE_INTEGER;
 
 const bySeq = (a: Job, b: Job): number => (a.seq < b.seq ? -1 : 1);
 
-/** One atomic call on one queue. The methods are those of `QueueStore`. */
+/**
+ * Executes one call of `QueueStore` on one queue, with methods of the same names. The store creates an instance for
+ * each call, and makes the call atomic.
+ */
 export class QueueModel extends QueueReader {
   /** Whether this call has finished a job. */
   hasFinished = false;
@@ -154,7 +157,9 @@ export class QueueModel extends QueueReader {
     return condition === undefined ? jobs : jobs.filter((job) => isMet(condition, job, this));
   }
 
-  /** The time of this call, with a new position. */
+  /**
+   * Returns the `Moment` to pass to a transition: the time of this call, and a new number for a job's `seq` or `place`.
+   */
   moment(): transitions.Moment {
     return { now: this.now, wallMs: this.wallMs, position: hex(this.table.nextPosition(), POSITION_DIGITS) };
   }

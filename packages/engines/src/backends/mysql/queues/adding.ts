@@ -1,6 +1,6 @@
 /**
- * Builds the `insert` statements that add jobs. They take no lock on a job's key. A debounce locks its twin, so that
- * the twin cannot start before the transaction commits.
+ * Builds the `insert` statements that add jobs. They take no lock on a job's key. The insert of a debounced job locks
+ * the existing job with the same dedupe key, so that job cannot start before the transaction commits.
  */
 import type { NewQueueJob } from '../../../ports/queue-store.ts';
 import { inLockOrder, mayCollide } from '../../sql/colliding-jobs.ts';
@@ -17,21 +17,21 @@ const COLUMNS = `id, queue, priority, job_key, key_slots, dedupe_key, dedupe_ope
 fingerprint, terms, phase, attempt, added_at, due_at, stage, place, turn, hint`;
 
 /**
- * The assignment for an existing row that an insert collides with. Changing the row has two purposes. The transaction
- * can then read it, even if it is newer than the snapshot. And the server counts a changed row twice, so the count
- * reveals the collision.
+ * The `on duplicate key update` assignment for an existing job that an insert collides with. It changes that job's row
+ * for two reasons. A transaction can read a row that it has changed, even if the row is newer than its snapshot. Also,
+ * the server counts a changed row as two affected rows, which tells the caller that there was a collision.
  */
 const COUNTED = 'duplicates = duplicates + 1';
 
 /**
- * Like `COUNTED`, but overflows on purpose if the existing row has a different fingerprint. That error undoes the whole
- * statement, and leaves a transaction usable.
+ * Like `COUNTED`, but raises an integer overflow error on purpose if the existing job has a different fingerprint than
+ * the new one. The error undoes the whole statement, but not the surrounding transaction.
  */
 const COMPARED = `${COUNTED} + ((~0 + ((fingerprint <> values(fingerprint)) is true)) = 0)`;
 
 /**
- * The `on duplicate key update` assignments by which a debounce replaces its twin's payload and due time. Their order
- * matters, because each assignment sees the results of the earlier ones.
+ * Returns the `on duplicate key update` assignments for debounced jobs. They replace the payload, options and due time
+ * of the existing job with the same dedupe key. Their order matters, because each sees the results of the earlier ones.
  */
 function replacedTwin(jobs: readonly NewQueueJob[]): string {
   const limits = jobs.flatMap(({ id, waitMaxMs }) => (waitMaxMs === undefined ? [] : `when '${id}' then ${waitMaxMs}`));
@@ -50,8 +50,10 @@ function replacedTwin(jobs: readonly NewQueueJob[]): string {
 }
 
 /**
- * The value of the column `dedupe_key` for a job without a dedupe key. It sorts after all UTF-8 text. Null would sort
- * first, into the index gap that a duplicate's insert locks before its twin, so unrelated inserts would wait.
+ * The value of the column `dedupe_key` for a job without a dedupe key. It sorts after all UTF-8 text.
+ *
+ * An insert that collides with an existing dedupe key locks the index gap before that key. Null would sort first, and
+ * so could fall into such a gap. Inserts of jobs without a dedupe key would then wait for that lock.
  */
 const NO_DEDUPE_KEY = Buffer.of(0xff);
 
@@ -70,8 +72,9 @@ ${ifDue(place, '0')}, ${keyConcurrentMax === 1 ? turn : ifDue(turn, 'null')}`;
 }
 
 /**
- * An upper bound for the SQL of one job, apart from its strings. It is half the length of that text, because sizes are
- * counted in bytes of values, which are sent as two hexadecimal digits each.
+ * What the SQL text of one job, apart from its strings, adds to `sizeOfJob` at most. `LIMIT_BYTES` is the extra text
+ * for a `waitMaxMs`. Both are half the length of the text, because the unit is one byte of a value, which is sent as
+ * two hexadecimal digits.
  */
 const ROW_BYTES = 298;
 const LIMIT_BYTES = 32;
@@ -83,8 +86,9 @@ export const sizeOfJob = (table: JobTable, job: NewQueueJob): number =>
   bytesIn([job.data, job.options, job.key, job.dedupeKey, job.fingerprint, termsText(job.terms)]);
 
 /**
- * Returns the inserts for the jobs, with their parameters. Each has at most `maxBytes` of values. If `isWithin`, the
- * server rejects them outside a transaction.
+ * Returns the `insert` statements for `jobs`, with their parameters. Each has at most `maxBytes` of values.
+ *
+ * @param isWithin Pass true in an application's transaction. The statements then fail if no transaction is open.
  */
 export function insertions(
   table: JobTable,
@@ -156,11 +160,15 @@ function insertion(table: JobTable, part: ReturnType<typeof inLockOrder>, isWith
   return [sql, values];
 }
 
-/** For each job with a dedupe key that was just added, returns its id and that of the job that has the key. */
+/**
+ * Call it after inserting `jobs`. For each of them that has a dedupe key, it returns the job's id and the id of the
+ * stored job. The two differ if the job was a duplicate, and so was not stored itself.
+ */
 export async function idsAfterInsertion(table: JobTable, jobs: readonly NewQueueJob[]): Promise<[string, string][]> {
   const { query, queue, tables } = table;
   const candidates = jobs.flatMap(({ id, dedupeKey }) => (dedupeKey === undefined ? [] : [[id, dedupeKey]]));
-  // A claim sets `dedupe_open` to null. The twin may have been claimed since the insert, so both values are tried.
+  // Finds the existing job with the same dedupe key. A worker may have claimed that job since the insert, which changes
+  // its `dedupe_open` from 1 to null. So the query below tries both values.
   const twin = (open: string): string => `(select id from ${tables.queueJob} force index (by_dedupe)
 where queue = ? and dedupe_key = dedupe and dedupe_open ${open} order by seq desc limit 1)`;
   const own = `(select id from ${tables.queueJob} where id = wanted)`;

@@ -7,7 +7,10 @@ import type { Tables } from '../schema.ts';
 import { ofLastRecord } from './journals.ts';
 import { HAS_SLOT, IN_LINE } from './transitions.ts';
 
-/** The select list that `listsIn` reads. It adds no parameters. `keyQueue` is an SQL expression for a queue's name. */
+/**
+ * Returns the select list that `listsIn` reads: the length and last record of a job's journal and inbox, and whether
+ * the queue `keyQueue` has an unfinished job whose key is this job's id. `keyQueue` is an SQL expression.
+ */
 export function listColumns(tables: Tables, keyQueue: string): string {
   const { queueJob } = tables;
   const end = `concat(position + 1, ' ', if(length(record) <= ${LAST_MAX_BYTES}, record, ''))`;
@@ -26,7 +29,8 @@ function endIn(column: unknown): ListEnd {
 
 export function listsIn(row: Row): Pick<ClaimedQueueJob, 'lists'> {
   const [stored, acknowledged] = [endIn(row['inbox_end']), Number(row['inbox'])];
-  // A restart of the run may have deleted the last messages. The job's column `inbox` still counts them.
+  // A restart of a workflow run deletes messages, so the stored records can end before the inbox does. The job's column
+  // `inbox` still has the full length.
   const inbox = stored.length >= acknowledged ? stored : { length: acknowledged };
   return { lists: { journal: endIn(row['journal_end']), inbox, isWithoutKeyJobs: Number(row['has_key_jobs']) === 0 } };
 }

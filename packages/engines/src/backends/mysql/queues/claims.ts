@@ -137,9 +137,9 @@ export async function settle(
 }
 
 /**
- * Restores the dedupe keys of released jobs. A job stays without its key if another job has it, or if an open
- * transaction is adding one. Such conflicts are rare, so all keys are restored together, and the list is halved after a
- * conflict.
+ * Restores the dedupe keys that released jobs lost when they were claimed. A job stays without its key if another job
+ * has that key, or if an open transaction is adding a job with it. Such conflicts are rare, so one statement tries all
+ * jobs. After a conflict, each half of `jobs` is tried separately.
  */
 async function restoreDedupeKeys(table: JobTable, jobs: readonly { id: string; dedupeKey: string }[]): Promise<void> {
   if (jobs.length === 0) return;
@@ -170,7 +170,7 @@ export async function extend(table: JobTable, claims: readonly QueueClaim[], ttl
   };
 }
 
-/** Renews and returns the jobs that a claim already holds. */
+/** Handles a repeated claim request: renews and returns the jobs that are already running under its `claimId`. */
 export async function reclaim(table: JobTable, { claimId, ttlMs }: QueueClaimRequest): Promise<ClaimedQueueJob[]> {
   const { rows } = await table.query(
     `select ${CLAIMED} from ${table.inStage('running')} and last_claim = ? order by priority desc, seq ${ALL}`,
@@ -215,7 +215,7 @@ export async function claimNext(
   return { jobs: [], dueInMs: 0 };
 }
 
-/** Reads those of the candidates that the claim has won, in their order. */
+/** Reads those of the `given` jobs that are now running under `claimId`, in the order of `given`. */
 async function readClaimed(
   table: JobTable,
   { given, waits }: Pick<Candidates, 'given' | 'waits'>,
@@ -232,8 +232,8 @@ async function readClaimed(
 }
 
 /**
- * Returns how many more jobs may run under `runningMax`, and the epoch in which that holds. It reads the epoch before
- * it counts the running jobs, so the count misses no claim as long as the epoch is unchanged.
+ * Returns how many more jobs may run under `runningMax`, and the queue's epoch. Each claim with a `runningMax` advances
+ * the epoch. The epoch is read before the running jobs are counted, so `room` is valid while the epoch is unchanged.
  */
 async function roomFor(table: JobTable, runningMax: number | undefined): Promise<{ room: number; epoch?: number }> {
   if (runningMax === undefined) return { room: CLAIM_MAX };
@@ -251,7 +251,7 @@ interface Candidates extends Pick<Selection, 'given' | 'where'> {
   readonly dueInMs: number | undefined;
   /** The `waitedMs` of each candidate, by its `seq`. */
   readonly waits?: ReadonlyMap<number, number | undefined> | undefined;
-  /** Set if the only candidate comes from a preview, so that it need not be read after the claim. */
+  /** The job to return if the claim succeeds. It is set if a poll has already read the only candidate (`Preview`). */
   readonly job?: ClaimedQueueJob;
 }
 

@@ -3,7 +3,7 @@ import { mergedReads } from '../../sql/merged-reads.ts';
 import type { Query } from '../client.ts';
 import { ALL, SELECT_BY_KEYS } from '../expressions.ts';
 
-/** Returns a query that merges concurrent selects which differ only in their parameters. */
+/** Wraps `query`, so that concurrent selects which differ only in their parameters are sent as one statement. */
 export function mergedSelects(query: Query): Query {
   const read = mergedReads(async (reads: readonly Parameters<Query>[]) => {
     if (reads.length === 1) return [await query(...reads[0]!)];

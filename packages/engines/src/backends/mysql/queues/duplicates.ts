@@ -52,7 +52,10 @@ export async function wouldWait(table: JobTable, jobs: readonly NewQueueJob[]): 
   return (await lockNamed(table, jobs)) === 'locked';
 }
 
-/** Like `lockTwins`, for the ids of the named jobs. */
+/**
+ * Locks and counts the existing jobs that have the id of a named job in `jobs`. It does not wait, and returns
+ * `'locked'` if a transaction has locked or is adding one of them.
+ */
 export async function lockNamed(table: JobTable, jobs: readonly NewQueueJob[]): Promise<number | 'locked'> {
   const ids = jobs.filter(({ isNamed }) => isNamed).map(({ id }) => bytes(id));
   const sql = `select seq from ${table.tables.queueJob} force index (by_id) where id in (?) ${ALL} for update nowait`;
@@ -78,8 +81,8 @@ function refuseUsed(jobs: readonly NewQueueJob[], rows: readonly Row[], mayHaveA
 }
 
 /**
- * Call it after an insert has failed. Throws a `UsedIdsError` if the cause is an existing job with another fingerprint,
- * which `findExisting` could not see.
+ * Throws a `UsedIdsError` if the id of one of `jobs` is stored with a different fingerprint. Call it after an insert
+ * has failed. It uses a locking read, and so also finds jobs that were too new for `findExisting` to see.
  */
 export async function explainFailedInsert(
   table: JobTable,
@@ -90,7 +93,10 @@ export async function explainFailedInsert(
   refuseUsed(jobs, await readIds(table, table, ids, sharedLock(true)), mayHaveAdded);
 }
 
-/** Frees the ids of the cancelled jobs that are being replaced. Returns the ids of the named jobs that still exist. */
+/**
+ * Returns the ids of those named `jobs` that already exist. If a new job has `replacesCancelled` and the existing job
+ * is cancelled, this frees the id instead. Throws if a job to replace is still stopping, or if a fingerprint differs.
+ */
 async function takenIds(
   table: JobTable,
   jobs: readonly NewQueueJob[],
@@ -123,11 +129,11 @@ async function takenIds(
 }
 
 /**
- * Finds the new jobs that need no insert, because their id exists or they are duplicates without a debounce. Returns a
- * map from the id of each of them to the id of the existing job.
+ * Finds the new jobs that need no insert, because their id or their dedupe key already exists. It does not look up the
+ * dedupe keys of debounced jobs. Returns a map from the id of each such job to the id of the existing job.
  *
- * @param outside Pass it in a transaction. It reads on another connection, and so sees changes after the snapshot.
- * Twins then get a shared lock, so that they cannot start before the transaction commits.
+ * @param outside A table on another connection. Pass it if `table` is in a transaction, to see changes made after the
+ * snapshot. Jobs that are found by dedupe key then get a shared lock, so that they cannot start before the commit.
  */
 export async function findExisting(
   table: JobTable,
@@ -143,7 +149,7 @@ export async function findExisting(
   for (const list of inLists([...plain.keys()])) {
     let { rows } = await table.query(`select seq, id, dedupe_key from ${twinsOf(table)} ${ALL}`, [list, table.queue]);
     if (outside !== undefined && rows.length > 0) {
-      // The snapshot may show a twin that has started since.
+      // A job in `rows` may have been claimed since the transaction's snapshot. A locking read sees its current state.
       const twins = bySeq(rows.map(({ seq }) => Number(seq)));
       const sql = `${SELECT_BY_KEYS} id, dedupe_key from ${table.joined(twins)} and dedupe_open = 1 ${ALL} ${sharedLock(true)}`;
       ({ rows } = await table.query(sql, table.parameters(twins)));
@@ -154,9 +160,11 @@ export async function findExisting(
 }
 
 /**
- * Applies the debounces of an `add` in a transaction, by updating each twin through its primary key. An insert would
- * also lock a gap of the index until the commit, which would block unrelated adds. Returns a map from the id of each
- * new job that had a twin to the twin's id.
+ * Applies the debounced `jobs` of an `add` in a transaction. If an unclaimed job has the same dedupe key as one of
+ * them, it gets the new payload, options and due time. Returns a map from the new job's id to that existing job's id.
+ *
+ * It updates by primary key. An `insert … on duplicate key update` would also lock a gap of the index until the commit,
+ * which would block unrelated adds.
  */
 export async function debounceTwins(table: JobTable, jobs: readonly NewQueueJob[]): Promise<Map<string, string>> {
   const byKey = new Map(jobs.filter(({ replaces }) => replaces).map((job) => [job.dedupeKey!, job]));

@@ -24,7 +24,8 @@ interface Planned extends InboxWrite {
   readonly signalCount: number;
   readonly signalBytes: number;
   /**
-   * Set by `insertNext`. `signalCount` and `signalBytes` then cover only this write, and are added to the job's totals.
+   * True if the write comes from `insertNext`, which does not read the inbox's totals. `signalCount` and `signalBytes`
+   * then cover only this write, and `acknowledge` adds them to the totals.
    */
   readonly isNext?: true;
 }
@@ -63,9 +64,9 @@ export async function post(
 }
 
 /**
- * The short path for a single message, which inserts it without reading the inbox first. Returns undefined unless the
- * job is unfinished, its inbox has room, and all earlier messages are acknowledged. It does not work for several
- * messages, because an insert can return only one position.
+ * Inserts a single message at the end of its inbox, without reading the inbox first. Returns undefined, with nothing
+ * stored, unless the job is unfinished and unlocked, its inbox accepts the message, and all earlier messages are
+ * acknowledged. It cannot take several messages, because an insert can return only one position.
  */
 async function insertNext(table: JobTable, write: InboxWrite): Promise<Planned | undefined> {
   const { count = 0, sizeBytes = 0, countMax = 0, sizeMaxBytes = 0 } = write.signals ?? {};
@@ -103,8 +104,8 @@ for update skip locked`;
 }
 
 /**
- * Reads the state of the inboxes. Messages that are not acknowledged yet are all counted as signals, because the job's
- * totals do not include them.
+ * Reads the state of the inboxes of `writes`, by job id. The signal totals in a job's row omit messages that are
+ * inserted but not acknowledged yet. Those messages are added here, as if all of them were signals.
  */
 async function readInboxes(table: JobTable, writes: readonly InboxWrite[], where: string): Promise<Map<string, Row>> {
   const given = byId(writes.map(({ id }) => id));
@@ -142,8 +143,9 @@ async function insertMessages(table: JobTable, writes: readonly Planned[], where
 }
 
 /**
- * Acknowledges inserted messages, by raising their jobs' column `inbox` to include them. Returns the writes that
- * succeeded. It first skips locked jobs, and then waits for each of those separately.
+ * Acknowledges inserted messages: raises each job's column `inbox` to include its message, updates its signal totals,
+ * and wakes the job if needed. Returns the writes that succeeded. A first statement skips locked jobs. Each skipped job
+ * then gets its own statement, which waits for the lock.
  */
 async function acknowledge(table: JobTable, writes: readonly Planned[]): Promise<readonly Planned[]> {
   const givenOf = (some: readonly Planned[]): Given => ({

@@ -48,7 +48,10 @@ export async function countPhase(table: JobTable, phase: JobPhase, limit: number
 const insertingTerms = ({ tables }: JobTable): string =>
   `${INSERT} ignore into ${tables.queueList} (job, list, position, record, term)`;
 
-/** Returns the insert of the jobs' terms, for a transaction at `read committed` that has just inserted these jobs. */
+/**
+ * Returns the statement that inserts the search terms of `jobs`. Run it in the transaction that has just inserted these
+ * jobs. That transaction must be at `read committed`, where an `insert … select` locks no index gaps.
+ */
 export function termInsertion(table: JobTable, jobs: readonly Omit<UnindexedJob, 'phase'>[]): Insert {
   const prefix = termPrefixOf(table.queue.toString());
   const rows = jobs.flatMap(({ id, terms }) => terms.map((term, position) => [id, position, `${prefix}${term}/`]));
@@ -59,8 +62,8 @@ select id, 'term', term_position, '', concat(term_start, ${INDEX_POSITION}) from
 }
 
 /**
- * Stores the terms of the jobs that exist. It reads their positions first, because an `insert … select` would lock the
- * gaps before the jobs until the commit.
+ * Stores the search terms of those `jobs` that exist. A stored term includes its job's `INDEX_POSITION`, which a
+ * separate query reads first. An `insert … select` would lock the index gaps before the jobs until the commit.
  */
 export async function insertTerms(table: JobTable, jobs: readonly Omit<UnindexedJob, 'phase'>[]): Promise<void> {
   if (jobs.length === 0) return;

@@ -86,9 +86,9 @@ export class JobTable {
   }
 
   /**
-   * Returns a `JobTable` that reaches only this job, by its primary key. It is for use in a transaction. Through the
-   * index of ids, MariaDB would also lock the gap before the job, and block other jobs from being added until the
-   * commit.
+   * Returns a `JobTable` whose statements find only the job `id`, by its primary key. Use it in a transaction. If a
+   * statement found the job through the index of ids, MariaDB would also lock the index gap before the job. That would
+   * block inserts of other jobs until the commit.
    */
   async forJob(id: string): Promise<JobTable> {
     const sql = `select seq from ${this.tables.queueJob} force index (by_id) where id = ? limit 1`;
@@ -116,9 +116,9 @@ export class JobTable {
   }
 
   /**
-   * The table references of an update or a delete: the derived table `picked`, which locks the selected jobs, joined
-   * with their rows. `picked` also computes the new values from the old row, because a multi-table update evaluates its
-   * assignments in an undefined order.
+   * Returns the table references for an `update` or `delete` of the selected jobs. A derived table, `picked`, locks
+   * those jobs, and is joined with their rows. `picked` also evaluates each assignment of `set` on the old row, as the
+   * column `next_<name>`, because a multi-table update evaluates its own assignments in an undefined order.
    */
   picked({ given, where, skipsLocked, limit = given.rows.length }: Selection, set: Assignments = {}): string {
     const columns = Object.entries(set).map(([column, value]) => `, ${value} as next_${column}`);

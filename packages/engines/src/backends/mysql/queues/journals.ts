@@ -28,7 +28,8 @@ const HELD = `stage = 'running' and last_claim = claim and not cancelling`;
 type List = JournalRead['list'];
 
 /**
- * A subquery for `column` of the record at `position` in a list of the current job. It is null if there is no record.
+ * A subquery for `column` of the record at `position` in a job's `list`, or null if there is no such record. The job is
+ * the one with the outer query's `id`.
  */
 export const recordAt = (table: JobTable, column: string, list: List, position: string, lock: string = ''): string =>
   `(select ${column} from ${table.tables.queueList} stored_record ${BY_KEY}
@@ -37,16 +38,19 @@ where stored_record.job = id and stored_record.list = '${list}' and stored_recor
 const hasRecords = (table: JobTable, count: string): string =>
   `(${count} = 0 or ${recordAt(table, '1', 'journal', `${count} - 1`)} is not null)`;
 
-/** A subquery that evaluates `value` on the last record in a list of the current job. It is null for an empty list. */
+/**
+ * A subquery that evaluates `value` on the last record in a job's `list`, or null if the list is empty. The job is the
+ * one with the outer query's `id`.
+ */
 export const ofLastRecord = ({ queueList }: Tables, list: List, value: string): string =>
   `(select ${value} from ${queueList} ${BY_KEY} where job = id and list = '${list}'
 order by ${prefixed('job desc, list desc,')} position desc limit 1)`;
 
-/** SQL for the position after the last stored record in a list of the current job, or 0 for an empty list. */
+/** SQL for the position after the last stored record in `list` of the outer query's job, or 0 for an empty list. */
 export const endOf = ({ tables }: JobTable, list: List): string =>
   `ifnull(${ofLastRecord(tables, list, 'position + 1')}, 0)`;
 
-/** The length of the inbox of the current job, including messages that were dropped or are not acknowledged yet. */
+/** SQL for the length of a job's inbox, including messages that were dropped or are not acknowledged yet. */
 export const inboxEnd = (table: JobTable): string => `greatest(inbox, ${endOf(table, 'inbox')})`;
 
 /**
@@ -76,8 +80,8 @@ export const claimsOf = (writes: readonly Pick<JournalWrite, 'id' | 'claimId' | 
 });
 
 /**
- * Inserts journal records. It locks the jobs, so that a claim cannot pass to another worker, which would read the
- * journal before this insert commits.
+ * Inserts journal records. It locks their jobs until the insert commits. Otherwise another worker could claim one of
+ * the jobs meanwhile, and read its journal without the new record.
  *
  * @param where A condition that each job must meet. It can use the column `inbox_seen`, the write's `inboxSeen`.
  */
@@ -127,8 +131,10 @@ async function insertAll(table: JobTable, writes: readonly JournalWrite[], where
 }
 
 /**
- * Appends records to journals, and renews the claims that have less than half of `ttlMs` left. `extend` may miss these
- * claims, because it skips locked jobs, and each append locks its job.
+ * Appends records to journals. Returns the job's inbox length for each write, or undefined if the write is refused.
+ *
+ * It also resets the jobs' `crashes`, and renews claims that have less than half of `ttlMs` left. `extend` may miss
+ * these claims, because it skips locked jobs, and each append locks its job.
  */
 export async function append(
   table: JobTable,
@@ -136,8 +142,8 @@ export async function append(
   ttlMs: number,
 ): Promise<(number | undefined)[]> {
   const needsRenewal = `(crashes > 0 or due_at < ${NOW} + ${microseconds(ttlMs / 2)})`;
-  // An insert returns only a count. So the first try takes only jobs that have no new messages and need no renewal. If
-  // that covers all writes, no further statement is needed.
+  // Tries to append with inserts alone. An insert cannot return inbox lengths, so it is limited to jobs whose inbox
+  // still has the length `inboxSeen`, and that need no renewal. If it stores all writes, the result is known.
   if (writes.every(({ inboxSeen, closesInbox }) => inboxSeen !== undefined && closesInbox !== true)) {
     const count = await insertAll(table, writes, `${HELD} and inbox = inbox_seen and not ${needsRenewal}`);
     if (count === writes.length) return writes.map(({ inboxSeen }) => inboxSeen);
@@ -146,7 +152,8 @@ export async function append(
   const isAccepted = `${HELD} and ${hasRecords(table, '(new_position + 1)')}`;
   const closing = claimsOf(writes.filter(({ closesInbox }) => closesInbox));
   await table.update({ given: closing, where: isAccepted }, { inbox_closed: '1' });
-  // A lost claim is never regained, so a job that is held now was also held during the insert.
+  // Reads which writes were accepted. A lost claim is never regained, so a claim that is valid now was also valid
+  // during the insert.
   const given = claimsOf(writes);
   const { rows } = await table.query(
     `${SELECT_BY_KEYS} id, ${inboxEnd(table)} as inbox_end, ${needsRenewal} as is_due
@@ -161,8 +168,9 @@ from ${table.joined(given)} and ${isAccepted} ${ALL}`,
 }
 
 /**
- * Inserts the journal records that releases carry, because one statement cannot both insert a record and update its
- * job. Returns the settlements with `follows.journal` raised, so that each applies only if its record is stored.
+ * Inserts the `record` of each `release` settlement into its job's journal. Call it before `settle`, because one
+ * statement cannot both insert a record and update its job. Returns the settlements, with `follows.journal` raised by 1
+ * in those releases, so that each applies only if its record is stored.
  */
 export async function withStoredRecords(
   table: JobTable,
@@ -245,8 +253,8 @@ export async function payloadWithin(table: JobTable, id: string): Promise<string
 }
 
 /**
- * Moves the start of each read of an output to a stored record: the oldest one if earlier records have been dropped, or
- * the latest one if `from` is negative.
+ * Returns `reads`, with the `from` of each read of an output list adjusted. A negative `from` becomes the position of
+ * the latest record. A `from` among the dropped records becomes the position of the oldest record that is left.
  */
 async function withStoredStarts(table: JobTable, reads: readonly JournalRead[]): Promise<readonly JournalRead[]> {
   const ids = reads.filter(({ list }) => list === 'output').map(({ id }) => id);

@@ -25,7 +25,10 @@ const HINT = 'seq, job_key, turn, concat(hint) as seen';
 const records = (table: JobTable): string =>
   `if(phase is null, 0, inbox + ${endOf(table, 'journal')} + ${endOf(table, 'output')}) as records`;
 
-/** Returns the leading rows that one call may delete. They end once their `records` add up to `DELETED_ROWS_MAX`. */
+/**
+ * Returns the first of `rows`, as many as one call may delete. A job's list records are deleted with it, so it stops
+ * after the row at which the column `records` adds up to `DELETED_ROWS_MAX`.
+ */
 function affordable(rows: readonly Row[]): readonly Row[] {
   let left = DELETED_ROWS_MAX;
   return rows.filter((row) => {
@@ -93,8 +96,8 @@ export async function deleteFinished(
 }
 
 /**
- * Deletes the jobs of `rows`. A hint is stored in its job's row, and would be lost with it. So if a job has a slot or a
- * hint, the slots of its key are reassigned first.
+ * Deletes the jobs of `rows` that meet `where`. A job's column `hint` asks for the slots of its key to be reassigned,
+ * and would be lost with the row. So this first frees the slots that these jobs have, and handles their hints.
  */
 async function deleteRows(
   table: JobTable,
@@ -113,7 +116,10 @@ async function deleteRows(
   return remove(table, { given: seqsOf(rows), where, skipsLocked: true }, keepsIds);
 }
 
-/** Deletes the selected jobs. With `keepsIds`, the named ones expire instead. */
+/**
+ * Deletes the selected jobs, except those that have a hint, a slot or a place in a key's line. With `keepsIds`, a named
+ * job expires instead: its row stays without its data, so that its id remains used.
+ */
 async function remove(table: JobTable, selection: Selection, keepsIds: boolean): Promise<number> {
   const only = (condition: string): Selection => ({
     ...selection,
@@ -125,9 +131,11 @@ async function remove(table: JobTable, selection: Selection, keepsIds: boolean):
 }
 
 /**
- * Assigns the free slots of the keys in `hints`, and clears those hints. The assignment applies only if the epoch is
- * unchanged since before the used slots were counted, so the count misses no concurrent assignment. If any assignment
- * fails, the keys that had jobs to assign keep their hints.
+ * Assigns the free slots of the keys in `hints`, and clears those hints. If any assignment fails, all keys that had
+ * jobs to assign keep their hints.
+ *
+ * Each assignment advances the queue's epoch. The update applies only if the epoch is unchanged since before the used
+ * slots were counted, so concurrent calls cannot assign the same slot.
  */
 async function assignSlots(table: JobTable, hints: readonly Row[]): Promise<void> {
   if (hints.length === 0) return;

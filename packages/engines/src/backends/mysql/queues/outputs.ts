@@ -26,8 +26,8 @@ due_at < ${NOW} + ${microseconds(ttlMs / 2)} as is_due from ${table.joined(given
 }
 
 /**
- * Inserts output records. It locks the jobs, so that a claim cannot pass to another worker, which would read the output
- * before this insert commits.
+ * Inserts output records. It locks their jobs until the insert commits. Otherwise another worker could claim one of the
+ * jobs meanwhile, and read its output without the new record.
  */
 async function insert(table: JobTable, writes: readonly OutputWrite[]): Promise<number> {
   const { queueList } = table.tables;

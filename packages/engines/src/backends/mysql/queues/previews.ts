@@ -25,8 +25,8 @@ const QUEUES_MAX = 100;
 export const STAMP = `concat_ws(' ', due_at, duplicates, attempt, crashes, inbox, last_claim, settled_by)`;
 
 /**
- * SQL for how many milliseconds a job has been due. It is null for a job that was returned to the front, because that
- * resets `due_at` to `added_at`.
+ * SQL for how many milliseconds a job has been due. It is null if a release or a crash has returned the job to the
+ * front of the queue, because that resets `due_at` to `added_at`.
  */
 export const WAITED: string = `if(last_start is not null and due_at = added_at, null, (${NOW} - due_at) div 1000)`;
 
@@ -37,7 +37,7 @@ export interface Preview {
   readonly stamp: string;
   /** The job as its claim will return it. */
   readonly job: ClaimedQueueJob;
-  /** The `dueInMs` of a `QueueExchange`, not counting this job. */
+  /** The time until `maintain` is next due, as the poll found it. It ignores the expiry of the claim on `job`. */
   readonly dueInMs: number | undefined;
 }
 
@@ -47,7 +47,10 @@ interface Kept extends Preview {
   readonly readAt: number;
 }
 
-/** The columns that a poll selects for the current job. `keyQueue` is an expression. */
+/**
+ * Returns the columns that a poll selects from a job's row, for `Previews.add`. If `keyQueue`, an SQL expression for a
+ * queue's name, is set, they include the `listColumns`.
+ */
 export const previewColumns = (tables: Tables, keyQueue: string | undefined): string =>
   `seq, version, ${STAMP} as stamp, ${WAITED} as waited, ${claimedColumns(`if(size <= ${PAYLOAD_MAX_BYTES}, data, null)`)}
 ${keyQueue === undefined ? '' : `, ${listColumns(tables, keyQueue)}`}`;
@@ -60,7 +63,9 @@ export class Previews {
     this.#clock = clock;
   }
 
-  /** Stores the preview of a queue, from a row that was selected with `previewColumns`. */
+  /**
+   * Stores the preview of a queue, from a row of `previewColumns`. Does nothing if the payload was too large to read.
+   */
   add(queue: string, keyQueue: string | undefined, row: Row, dueInMs: number | undefined): void {
     if (row['data'] === null) return;
     const [attempt, waitedMs] = [Number(row['attempt']) + 1, waitedIn(row)];
@@ -69,7 +74,10 @@ export class Previews {
     this.#byQueue.set(queue, { seq, stamp, job, dueInMs, version, keyQueue, readAt: this.#clock.monotonic() });
   }
 
-  /** Removes the preview of a queue, and returns it if it suits the claim. */
+  /**
+   * Removes the preview of a queue. Returns it only if it is recent, and matches the `keyQueue` and `versions` of
+   * `claim`.
+   */
   take(queue: string, claim: QueueClaimRequest | undefined): Preview | undefined {
     const kept = this.#byQueue.peek(queue);
     if (kept === undefined) return undefined;

@@ -66,8 +66,8 @@ export class Producer {
   }
 
   /**
-   * The short path for a few jobs with search terms, such as new workflow runs. Returns false, with nothing stored, if
-   * the path does not apply or one of the jobs already exists.
+   * Adds a few jobs that have search terms, such as new workflow runs, without first reading the jobs that exist.
+   * Returns false, with nothing stored, if the jobs do not qualify for this short path or one of them already exists.
    */
   async #addNewRuns(table: JobTable, jobs: readonly NewQueueJob[]): Promise<boolean> {
     const indexed = withTerms(jobs);
@@ -100,7 +100,9 @@ export class Producer {
     for (const [index, [sql, values]] of insertions(table, fresh, true, await this.#maxBytes(table, fresh)).entries()) {
       const statement = collides ? withLatestRows(sql, await this.#settings.read(table.query)) : sql;
       const written = await writeWithin(tx, statement, values).catch(async (error: unknown) => {
-        // `writeWithin` reports any overflow as a missing transaction, but a fingerprint mismatch also overflows.
+        // The insert raises an integer overflow on purpose in two cases: no transaction is open, or a job's id is
+        // stored with another fingerprint. `writeWithin` reports both as `invalid-argument`, so this checks for the
+        // second.
         if (error instanceof EngineError && error.code === 'invalid-argument')
           await explainFailedInsert(table, fresh, index > 0 || debounced.size > 0);
         throw error;
@@ -120,7 +122,11 @@ export class Producer {
     });
   }
 
-  /** The size limit of one insert. A statement is atomic, so a large batch is split only if the server needs that. */
+  /**
+   * Returns the size limit for the values of one insert. A single statement is atomic, so for large `jobs` the limit is
+   * as high as the server's `max_allowed_packet` allows. It is halved, because each byte is sent as two hexadecimal
+   * digits.
+   */
   async #maxBytes(table: JobTable, jobs: readonly NewQueueJob[]): Promise<number> {
     if (jobs.reduce((sum, job) => sum + sizeOfJob(table, job), 0) <= VALUES_MAX_BYTES) return VALUES_MAX_BYTES;
     return ((await this.#settings.read(table.query)).packetMaxBytes - STATEMENT_BYTES) / 2;

@@ -115,7 +115,7 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
       await journals.withStoredRecords(table, settlements),
       randomId(this.#options.env),
     );
-    // Without a claim, this worker will not take the jobs that it has released or unblocked, so others are woken.
+    // The settlements may have made jobs claimable. This worker is not claiming any, so other workers are woken.
     if (claim === undefined && settlements.length > 0) this.#local.notify(queue);
     const jobs = claim?.isRepeat === true ? await reclaim(table, claim) : [];
     if (jobs.length > 0) return { ...(await claimNext(table)), jobs, rejected };

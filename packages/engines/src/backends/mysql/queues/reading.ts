@@ -131,8 +131,9 @@ from ${range(table, stage, state)}${period} ${stage === cursorStage ? afterCurso
 }
 
 /**
- * Lists the unfinished jobs of a key. The index range in which `turn` is null has both delayed and finished jobs, so
- * the finished ones are filtered out afterwards.
+ * Lists the unfinished jobs of a key. Delayed jobs that are not in the key's line share an index range with its
+ * finished jobs, because `turn` is null for both. The query reads both kinds, and the finished jobs are filtered out
+ * afterwards.
  */
 export async function listKey(table: JobTable, key: string, limit: number, cursor?: string): Promise<KeyedJobs> {
   const [, first, after] = KEY_CURSOR.exec(cursor ?? '0 0') ?? [];
@@ -156,7 +157,8 @@ order by turn, seq limit ${limit})`,
 }
 
 /**
- * Lists the dead letters of a key. The scan also visits the key's other finished jobs, which share that index range.
+ * Lists the dead letters of a key, newest first. The index `by_key` does not separate them from the key's other
+ * finished jobs, so the scan visits those too.
  */
 export async function listDeadOfKey(table: JobTable, key: string, limit: number, cursor?: string): Promise<KeyedJobs> {
   const before = checkCursor(cursor, /^\d{1,18}$/) ?? Number.MAX_SAFE_INTEGER;

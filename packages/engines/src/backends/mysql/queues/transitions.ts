@@ -24,8 +24,8 @@ export const HAS_SLOT = 2;
 export type Assignments = Readonly<Record<string, string>>;
 
 /**
- * SQL for the column `hint` of a job at `time`. `maintain` handles hints in ascending order. Each step of priority
- * subtracts about eleven days, so higher priorities come first.
+ * SQL for the value of a job's column `hint`, for a hint that is set at `time`. `maintain` handles hints in ascending
+ * order. Each step of the job's priority subtracts about eleven days, so that higher priorities come first.
  */
 export const hintAt = (time: string): string => `${time} - priority * 1000000000000`;
 
@@ -43,8 +43,9 @@ function choose(condition: string, ifTrue: Assignments, ifFalse: Assignments): A
 }
 
 /**
- * The assignments that move an unfinished job to the stage in which it waits. The arguments are SQL expressions. `turn`
- * comes last, because the other assignments read its old value, and `on duplicate key update` applies them in order.
+ * Returns the assignments that make a job due at `dueAt`, and put it into the stage `delayed`, `blocked`, `suspect` or
+ * `ready`. The arguments are SQL expressions. `turn` comes last, because the other assignments read its old value, and
+ * `on duplicate key update` applies them in order.
  */
 export function scheduled(
   dueAt: string,
@@ -81,8 +82,9 @@ const finished = (stage: string, phase: string, slot: Assignments = SLOT_FREED):
 const TERMINATED: Assignments = finished(`'cancelled'`, `'terminated'`);
 
 /**
- * Returns the assignments that copy `new_<name>` from the table `given`, for each of `names` that any item has. Other
- * columns are left out, because assigning a blob, even its old value, makes MariaDB create temporary tables on disk.
+ * Returns assignments for the optional fields `names` of `items`. Each sets the column `<name>` to `new_<name>` of the
+ * table `given`, unless that is null. A field that no item has gets no assignment, because assigning a blob, even its
+ * old value, makes MariaDB create temporary tables on disk.
  */
 export function reported(items: readonly object[], names: readonly string[]): Assignments {
   const present = names.filter((name) => items.some((item) => Reflect.get(item, name) !== undefined));
@@ -141,8 +143,8 @@ export const claimed = (ttlUs: number): Assignments => ({
 });
 
 /**
- * The assignments that acknowledge a message, and wake its job if that is delayed and the message should wake it. They
- * read `new_length` and `is_urgent` from the table `given`.
+ * The assignments that raise a job's inbox length to include a new message. A delayed job also becomes due now, if the
+ * message is urgent or the job has been claimed before. They read `new_length` and `is_urgent` from the table `given`.
  */
 export const POSTED: Assignments = {
   ...choose(`stage = 'delayed' and (is_urgent or last_start is not null)`, scheduled(NOW), {}),

@@ -5,7 +5,7 @@ const QUEUED_MAX = 65_536;
 
 export interface BatchOptions<Request, Result> {
   readonly concurrentMax: number;
-  /** The weights of a batch add up to at most 1. A heavier request is sent alone. */
+  /** Returns the fraction of a batch that `request` fills. A request with a weight above 1 is sent alone. */
   weight(request: Request): number;
   /** Returns a result or an error for each request. */
   run(requests: readonly Request[]): Promise<readonly (Result | KvError)[]>;
@@ -13,7 +13,10 @@ export interface BatchOptions<Request, Result> {
   readonly outcomeInFlight: KvError['outcome'];
 }
 
-/** A bounded `Batcher` that fails with the errors of the key-value API. */
+/**
+ * Sends concurrent requests in batches. `add` rejects with a `KvError` if its request fails or is aborted, or if
+ * `QUEUED_MAX` requests are already waiting.
+ */
 export class BatchQueue<Request, Result> {
   readonly #options: BatchOptions<Request, Result>;
   readonly #batcher: Batcher<Request, Result | KvError>;

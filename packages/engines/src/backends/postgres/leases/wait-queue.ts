@@ -21,7 +21,7 @@ const WAITERS_MAX = 10_000;
 const statementsFor = (tables: Tables) => {
   const { lease, waiting, asyncCommit } = tables;
   return {
-    // Acquires the lease if it is free. Otherwise it enqueues the caller, or extends its existing queue position.
+    // Acquires the lease if it is free. Otherwise it enqueues the caller, or renews the caller's existing queue entry.
     acquireOrEnqueue: acquireStatement(
       tables,
       `, standing as (
@@ -30,7 +30,8 @@ const statementsFor = (tables: Tables) => {
   on conflict (name, attempt) do update set until = excluded.until
 ), leaving as (delete from ${waiting} where name = $1 and attempt = $2 and exists (select from taken))`,
     ),
-    // Only enqueues the caller, at a third of the cost. It returns no row unless the lease has another holder.
+    // Enqueues the caller without trying to acquire the lease, at a third of the cost of `acquireOrEnqueue`. If no
+    // other owner holds the lease, it does nothing and returns no row.
     enqueue: `with held as (
   select until, token from ${lease} where name = $1 and owner <> $2 and until > clock_timestamp()
 ), standing as (
@@ -39,7 +40,8 @@ const statementsFor = (tables: Tables) => {
 )
 select ${MS_UNTIL('until')} as wait, token::text as holder,
   exists (select from ${waiting} where name = $1 and attempt <> $2 and until > clock_timestamp()) as behind from held`,
-    // Checks a queued waiter without writing. `lasts` is false if its position expires soon, and null if that is gone.
+    // Reads the lease's holder for a queued waiter, without writing. The column `lasts` is false if the waiter's queue
+    // entry has less than half of its TTL left, and null if the entry is gone.
     poll: `select ${MS_UNTIL('until')} as wait, token::text as holder,
   (select until > ${TIME_AFTER('$3 / 2')} from ${waiting} where name = $1 and attempt = $2) as lasts
 from ${lease} where name = $1 and owner <> $2 and until > clock_timestamp()`,
@@ -47,8 +49,8 @@ from ${lease} where name = $1 and owner <> $2 and until > clock_timestamp()`,
 where name = $1 and owner = $2 and until > clock_timestamp() returning token::text as token`,
     release: `update ${lease} set until = '-infinity', owner = null where name = $1 and owner = $2
 returning ${asyncCommit}, exists (select from ${waiting} where name = $1) as awaited`,
-    // Releases the lease and passes it to the first waiter. While a transaction that the lease guards has the row
-    // locked, `free` is empty, and the lease is released but not handed over.
+    // Releases the lease and passes it to the first waiter. A transaction that the lease guards may have locked the
+    // lease's row. The CTE `free` is then empty, and the lease is released but not handed over.
     handOver: `with free as (
   select from ${lease} where name = $1 and (owner = $2 or until < clock_timestamp()) for update skip locked
 ), next as (
@@ -69,7 +71,7 @@ returning owner is not null as passed, ${asyncCommit}, (select pg_notify(channel
 export interface QueueResult {
   /** A row with the columns that `acquireStatement` returns. */
   readonly row: Row | undefined;
-  /** See `AcquireResult`. */
+  /** Whether the waiter is certain to be notified when it gets the lease, so that it need not poll. */
   readonly willNotify: boolean;
 }
 
@@ -78,7 +80,9 @@ export class WaitQueue {
   readonly #channel: string;
   readonly #query: Query;
   readonly #sql: ReturnType<typeof statementsFor>;
-  /** Names that were busy at the last request, or had a queued waiter at the last release. */
+  /**
+   * The leases that another owner held at this process's last `acquire`, or that had a waiter at its last `release`.
+   */
   readonly #contended = new Awaited();
   /** This process's waiters by attempt. A `notified` one has been handed the lease and has not accepted it yet. */
   readonly #waiters = new LruMap<'queued' | 'notified'>(WAITERS_MAX);
@@ -105,7 +109,10 @@ export class WaitQueue {
     }
   }
 
-  /** Acquires the lease or a queue position, with the cheapest statement that suits what is known. */
+  /**
+   * Acquires the lease, or else enqueues the caller. If the caller is already queued or the lease is known to be
+   * contended, it first tries a cheaper statement than `acquireOrEnqueue`.
+   */
   async acquire({ name, attempt, ttlMs }: AcquireRequest): Promise<QueueResult> {
     const params = [name, attempt, ttlMs];
     const state = this.#waiters.peek(attempt);
@@ -141,7 +148,8 @@ export class WaitQueue {
   }
 
   /**
-   * Marks a waiter as queued. It keeps the state `notified`, because the notification can arrive before the response.
+   * Marks a waiter as `queued`, unless it is already `notified`. The notification of a handover can arrive before the
+   * response to the statement that enqueued the waiter.
    */
   #noteQueued(attempt: string): void {
     if (!this.isQueued(attempt)) this.#waiters.set(attempt, 'queued');
@@ -154,7 +162,8 @@ export class WaitQueue {
    */
   async release(name: string, attempt: string, pause?: () => Promise<void>): Promise<boolean> {
     const wasQueued = this.#waiters.delete(attempt);
-    // Usually nobody waits, and the simple statement is cheaper to plan.
+    // Unless a waiter is expected, this tries the `release` statement first, because it is cheaper to plan than
+    // `handOver`.
     const isDirect = this.#contended.has(name) && pause === undefined;
     const [released] = isDirect ? [] : await this.#query(this.#sql.release, [name, attempt]);
     if (released?.['awaited'] === false) {
@@ -165,7 +174,8 @@ export class WaitQueue {
     const [handed] = await this.#query(this.#sql.handOver, [name, attempt, TURN_MS]);
     this.#contended.set(name, handed?.['passed'] === true || released !== undefined);
     const isReleased = released !== undefined || handed !== undefined;
-    // A waiter that gives up may have handed over another holder's expired lease, and still has to leave the queue.
+    // `handOver` also passes on another holder's expired lease. So `isReleased` can be true for a caller that was only
+    // waiting, and such a caller must still leave the queue.
     if (isReleased && !wasQueued) return true;
     return (await this.#query(this.#sql.leave, [name, attempt])).length > 0 || isReleased;
   }

@@ -16,8 +16,8 @@ import { after, GIVEN, IN_QUEUE, idIn, NOW } from './fragments.ts';
 /** The fewest jobs in a batch. For fewer, a batch costs about as much as it saves. */
 export const BATCH_MIN = 32;
 /**
- * Every claim has to skip the jobs of all existing batches. So a claim makes no new batch if those already hold this
- * many times as many jobs as the new one would.
+ * Limits the jobs in batches, because every claim has to skip all of them. A claim of n plain jobs makes a new batch
+ * only if the queue's existing batches hold fewer than `BATCHED_FACTOR_MAX` × n jobs.
  */
 const BATCHED_FACTOR_MAX = 8;
 
@@ -98,8 +98,8 @@ export const firstExpiry = ({ queueBatch }: Tables, queue: string = '$1'): strin
   `(select min(expires_at) from ${queueBatch} where queue = ${queue})`;
 
 /**
- * A query for the jobs of the batches that have committed since the statement's snapshot. The count makes it run only
- * after all rows of the CTE `locked` have been locked.
+ * A query for the ids of the jobs in batches that have committed since the statement's snapshot. Its `count(*)` test is
+ * always true. It only makes the query run after the CTE named by `locked` has locked all of its rows.
  */
 export const newlyBatched = ({ queue, queueBatch, queueBatchedJobs }: Tables, locked: string): string =>
   `select ${queueBatchedJobs}(${quoteLiteral(queueBatch)}, ${quoteLiteral(queue)}, $1::text,
@@ -118,12 +118,12 @@ export const lockedJobs = (tables: Tables, condition: string): string => `locked
 
 /** SQL expressions for the claims that are passed to a statement in `$2`. */
 export interface GivenClaims {
-  /** An object whose keys are the ids of the jobs. */
+  /** SQL for a `jsonb` object whose keys are the ids of the jobs. */
   readonly json: string;
   claimOf(id: string): string;
 }
 
-/** Describes the claims in a JSON object that has a `QueueClaim` for each job id. */
+/** Returns the `GivenClaims` for `json`, which is SQL for an object that maps each job's id to its `QueueClaim`. */
 export const claimObjects = (json: string): GivenClaims => ({
   json,
   claimOf: (id) => `(${json} -> ${id} ->> 'claimId')`,
@@ -132,12 +132,14 @@ export const claimObjects = (json: string): GivenClaims => ({
 const CLAIM_OBJECTS = claimObjects(GIVEN);
 
 /**
- * Finds the batches whose claim id occurs in the text of `$2`. Callers compare the claims exactly afterwards, so a
- * false match is harmless.
+ * A condition for the batches of the claims in the JSON parameter `$2`. It only searches the text of `$2` for a batch's
+ * claim id. A false match is harmless, because callers also compare the claim ids exactly.
  */
 const IS_GIVEN = 'queue = $1 and strpos($2::text, claim) > 0';
 
-/** Finds the jobs that are running under the given claims, in their own rows or in a batch. */
+/**
+ * A condition for the jobs that are running under the given claims, whether a claim is in its job's row or in a batch.
+ */
 export const heldJobs = ({ queueBatch }: Tables, { json, claimOf }: GivenClaims = CLAIM_OBJECTS): string =>
   `id = any (array(select jsonb_object_keys(${json}))) and ${IN_QUEUE} and (state = 'running' and last_claim = ${claimOf('id')}
     or ${IS_PLAIN} and (id, ${claimOf('id')}) in (select unnest(jobs), claim from ${queueBatch} where ${IS_GIVEN}))`;
@@ -170,8 +172,8 @@ export const batchDecision = ({ queueBatch }: Tables): string => `forms_batch as
 export const JOINS_BATCH = '(is_plain and (table forms_batch))';
 
 /**
- * The CTEs of a claim statement that insert the batch and update its marker row. `$3` is the claim's id, and `$4` its
- * TTL.
+ * The CTEs of a claim statement that insert the new batch, and update the queue's marker row (see `markerOf`). `$3` is
+ * the claim's id, and `$4` its TTL.
  */
 export const batchInsertion = ({ queue, queueBatch }: Tables): string => `batch as (
   insert into ${queueBatch} (queue, claim, claimed_at, expires_at, jobs)

@@ -17,11 +17,11 @@ import { IN_QUEUE } from './fragments.ts';
 /** JSON text cannot contain this character, so payloads are returned without being escaped. */
 export const SEPARATOR = '\u0001';
 const FIELD_COUNT = 6;
-/** The bytes of a job's id, counters and separators. */
+/** An estimate of the bytes that a job takes in a response besides its payload: its id, counters and separators. */
 const JOB_BYTES = 32;
 const IS_LARGE = 'size > 2048';
 
-/** The columns of a claimed job that the expressions below need. */
+/** The columns of a claimed job that `fields` and `IS_LARGE` read. */
 export const CLAIMED = 'id, attempt, last_claim, crashes, key, options, size, data';
 
 const fields = (data: string): string =>
@@ -35,8 +35,10 @@ export const ifSmall = (jobs: string, value: string): string =>
 
 /**
  * The statement that reads claimed jobs which the claim's response did not include. `$2` has their ids. With
- * `readsLists`, `$3` is the claim's `keyQueue`. The subquery hides the ids from the planner, which would take as long
- * to estimate each id as to read the jobs.
+ * `readsLists`, `$3` is the claim's `keyQueue`.
+ *
+ * The subquery around `$2` hides the ids from the planner. Otherwise, estimating the rows for each id would take as
+ * long as reading the jobs.
  */
 export const claimedJobsRead = (tables: Tables, readsLists: boolean): string => `with claimed as materialized (
   select inbox, ${CLAIMED} from ${tables.queueJob} where id = any ((select string_to_array($2::text, '${SEPARATOR}'))::text[]) and ${IN_QUEUE}
@@ -67,8 +69,9 @@ export function claimedIn(rows: readonly Row[]): ClaimedQueueJob[] {
 }
 
 /**
- * Sets `waitedMs` of each job from `column`, the response's `waits`, which has a value for each of `ids`. `jobs` must
- * be in the order of `ids`, but may lack some of them.
+ * Sets `waitedMs` of each of `jobs`, and returns them. `jobs` must be in the order of `ids`, but may lack some of them.
+ *
+ * @param column The column `waits` of a claim's response. It has a wait for each of `ids`, or -1 if that is unknown.
  */
 export function withWaits(jobs: readonly ClaimedQueueJob[], ids: readonly string[], column: unknown): typeof jobs {
   const waits = fieldsIn(column);

@@ -40,8 +40,9 @@ const LOCK_TIMEOUT_MS = 50;
 const REMEMBERED_QUEUES_MAX = 1000;
 
 /**
- * Whether a claim may put its jobs into a batch. A worker that sets `versions` may write to journals, and those writes
- * check the claim in the job's own row.
+ * Whether a claim may put its jobs into a batch. A batch does not store the claim in its jobs' rows. That rules out a
+ * claim with `versions`, because its worker may write to journals, and those writes look for the claim in the job's
+ * row. Small claims and those with `runningMax` make no batch either, and `floors` can turn batches off.
  */
 const mayBatch = ({ limit, versions, runningMax }: QueueClaimRequest, floors: Floors | undefined): boolean =>
   limit >= BATCH_MIN && versions === undefined && runningMax === undefined && floors?.allowsBatches !== false;
@@ -67,7 +68,10 @@ export class PostgresClaims {
    * statement that passes slots to heirs.
    */
   readonly #keyed = new LruMap<true>(REMEMBERED_QUEUES_MAX);
-  /** False once the default isolation level is known to be `read committed`. */
+  /**
+   * Whether claims must be pinned even without `isForced`. It becomes false once `pin` has found that the default
+   * isolation level is `read committed`.
+   */
   #needsPins = true;
 
   constructor({ tables, wakeups, floors, query, batchQuery, renewalQuery }: PostgresClaimOptions) {
@@ -91,8 +95,9 @@ export class PostgresClaims {
       const jobs = await this.#claimedJobs(queue, row);
       if (jobs.length > 0) return { ...(await this.exchange(queue, settlements)), jobs };
     }
-    // Some claims are sent as a second statement. After many settlements, the snapshot of a shared statement would be
-    // stale, and the claim would lock jobs that other workers have claimed meanwhile. See also `goesToFront`.
+    // The settlements and the claim normally share one statement, and so one snapshot. They are sent separately in two
+    // cases. After many settlements, that snapshot would be stale, and the claim would lock jobs that other workers
+    // have claimed meanwhile. And a shared statement could not claim a job that it releases (`goesToFront`).
     const isLarge = settlements.length >= BATCH_MIN && this.#keyed.get(queue) !== true;
     if (claim !== undefined && (isLarge || settlements.some(goesToFront))) {
       const settling = this.#exchange(queue, settlements, undefined);
@@ -104,7 +109,7 @@ export class PostgresClaims {
       return { ...(await claiming), rejected, hasKeptNone };
     }
     const response = await this.#exchange(queue, settlements, claim);
-    // Without a claim, this worker will not take the jobs that it has released or unblocked, so others are woken.
+    // The settlements may have made jobs claimable. This worker is not claiming any, so other workers are woken.
     if (claim === undefined && settlements.length > 0) this.#wakeups.notify(queue);
     return response;
   }

@@ -5,7 +5,9 @@ import { epochMs, NOW } from './fragments.ts';
 /** The public state of a job that is in no batch. */
 const STATE = `case when state < 'waiting' then state when due_at > ${NOW} then 'delayed' else 'waiting' end`;
 
-/** The public state of any job, for a statement that has the results of `lockedJobs`. */
+/**
+ * SQL for a job's public state, where a job in a batch is `running`. The statement must have the CTEs of `lockedJobs`.
+ */
 export const LOCKED_STATE: string = `case when id in (table batched) then 'running' else ${STATE} end`;
 
 /**
@@ -24,6 +26,8 @@ export function meets(json: string, state: string = STATE): string {
 export const andMeets = (hasCondition: boolean, at: number, state?: string): string =>
   hasCondition ? ` and ${meets(`(select $${at}::text::jsonb)`, state)}` : '';
 
-/** The last parameter of a statement with `andMeets`. */
+/**
+ * Returns the parameter that `andMeets` reads, to append to a statement's others. It is empty without a `condition`.
+ */
 export const parameterOf = (condition: JobCondition | undefined): string[] =>
   condition === undefined ? [] : [JSON.stringify(condition)];

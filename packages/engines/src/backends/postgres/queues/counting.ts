@@ -7,9 +7,9 @@ import { limit } from './fragments.ts';
 const NAME_OR_QUEUE = /"[^"]*"|\$1\b/g;
 
 /**
- * Rewrites a statement for the queue `$1`, so that it runs for each queue of a JSON array in `$1`. The opaque limit
- * keeps the planner's row estimate low. A higher estimate would trigger JIT compilation, which takes far longer than
- * the query.
+ * Rewrites a statement whose `$1` is one queue, so that it runs for each queue of a JSON array in `$1`. The `limit`
+ * drops no rows. It only lowers the planner's row estimate, because a higher estimate would trigger JIT compilation,
+ * which takes far longer than the query.
  */
 const forEachQueue = (statement: string): string => `select listed.n::text as n, counted.* from (
   select * from unnest(array(select json_array_elements_text($1::text::json))) with ordinality given (name, n)

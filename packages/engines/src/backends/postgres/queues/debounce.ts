@@ -17,8 +17,9 @@ export const DEBOUNCE: Debounce = {
 const WAIT_MAX_MS = `((select jsonb_object_agg(id, wait_max) from given) ->> excluded.id)::float8`;
 const LATEST = `coalesce(twin.added_at + ${WAIT_MAX_MS} * interval '1 millisecond', 'infinity')`;
 /**
- * Whether the existing job is due and has reached its `waitMaxMs`. It then keeps its `due_at`, because an earlier time
- * could lie before the floor at which claims start to scan (see `floors.ts`).
+ * SQL for whether the existing job (`twin`) is due, and was added at least `waitMaxMs` ago. Such a job keeps its
+ * `due_at`. Moving that back to the end of `waitMaxMs` could put it before the floor at which claims start to scan
+ * (`floors.ts`).
  */
 const IS_OVERDUE = `greatest(${LATEST}, twin.due_at) <= ${NOW}`;
 

@@ -87,18 +87,19 @@ export interface ExchangeShape {
 }
 
 /**
- * Whether a claim must run after these settlements, instead of concurrently. It must if they may make jobs claimable,
- * make room under `runningMax`, or remove batches.
+ * Whether a claim must run after these settlements, instead of concurrently, because they may change what it finds.
+ * Without `versions`, they may remove batches. With `runningMax`, they make room for more jobs. And a settlement other
+ * than `complete` may make its job claimable again.
  */
 export const dependsOn = (
   { versions, runningMax }: QueueClaimRequest,
   settlements: readonly QueueSettlement[],
 ): boolean => versions === undefined || runningMax !== undefined || settlements.some(({ kind }) => kind !== 'complete');
 
-/** Refers to the settlements in `$2`. That parameter is large, so the CTE `PARSING` parses it only once. */
+/** SQL for the settlements in `$2`, as `jsonb`. It reads the CTE in `PARSING`, so that `$2` is parsed only once. */
 const PARSED = '(table given)';
 const PARSING = `given as materialized ${GIVEN}`;
-/** The claims in `$2` for `completions` and `deletions`, where it maps each job's id to its claim's id. */
+/** Reads the claims from `$2` if `Settling` is `completions` or `deletions`. `$2` then maps job ids to claim ids. */
 const CLAIM_IDS: GivenClaims = { json: PARSED, claimOf: (id) => `(${PARSED} ->> ${id})` };
 const MIXED_CLAIMS: GivenClaims = claimObjects(PARSED);
 
@@ -161,7 +162,8 @@ function isDrained({ settling, hasClaim, runningMax, passesSlots, floors }: Exch
 export class ExchangeStatements {
   readonly #tables: Tables;
   /**
-   * Caches the statements by their shape. Those with floors or `runningMax` are not cached, because these values vary.
+   * Caches the statements by their `ExchangeShape`. Shapes with `floors` or `runningMax` are not cached, because those
+   * numbers are part of the SQL text, and vary.
    */
   readonly #exchanges = new Map<string, string>();
 
@@ -195,17 +197,20 @@ export class ExchangeStatements {
       earliest(`${job} where ${inState('running')}`),
       earliest(`${hint} where queue = $1`),
       firstExpiry(this.#tables),
-      // With `runningMax`, a claim gets nothing if another statement advanced the queue's epoch first. Retry it now.
+      // With `runningMax`, a claim gets nothing if another statement advanced the queue's epoch first. The due time is
+      // then now, so that the worker retries immediately.
       runningMax !== undefined && `(select ${NOW} where not exists (select from turn))`,
-      // Also retry now if all candidates of the claim have just joined another worker's batch.
+      // The worker also retries immediately if all jobs that the claim locked have just joined another worker's batch.
       hasClaim && `(select ${NOW} from ordinary where not exists (select from picked) limit 1)`,
-      // Also retry now if the claim has missed a job, because the job changed just before it was locked.
+      // The worker also retries immediately if the claim picked a job but did not update it. That happens if the job's
+      // row changed between the statement's snapshot and the lock.
       hasClaim &&
         `(select ${NOW} where (select count(*) from picked where not ${isInBatch}) > (select count(*) from claimed))`,
-      // The scans above do not see this statement's own changes, so those are read from its CTEs.
+      // A scan of a table does not see this statement's own changes, so their due times are read from its CTEs.
       hasSettlements && '(select min(due_at) from hints)',
       settling === 'mixed' && `(select min(due_at) from settled where state = 'waiting-time')`,
-      // An heir that is already due counts only if nothing was claimed. A worker that gets jobs claims again anyway.
+      // `inherited` has the jobs that got a slot but were not claimed. One that is already due is reported only if
+      // nothing was claimed, because a worker that gets jobs claims again anyway.
       passesSlots && `(select min(due_at) from inherited where due_at > ${NOW} or not exists (select from claimed))`,
     ];
     const parts = [
@@ -303,8 +308,10 @@ export class ExchangeStatements {
 
   /**
    * Defines the CTE `heirs`, which locks the next job of each ordered key whose slot a settled job has just freed.
-   * Passing the slot on leaves the number of used slots unchanged, so the statement need not advance the epoch. The
-   * count of used slots must be 1, because the snapshot still shows the finished job as running.
+   * Passing the slot on leaves the number of used slots unchanged, so the statement need not advance the queue's epoch.
+   *
+   * The statement's snapshot still shows the settled job as running. So a count of 1 used slot means that no other job
+   * has a slot of that key.
    */
   #heirs({ versions }: ExchangeShape): string {
     const job = this.#tables.queueJob;
@@ -404,7 +411,7 @@ export class ExchangeStatements {
 )`;
   }
 
-  /** Renews the jobs of the claim `$2`, with the TTL `$3`, and returns their ids. */
+  /** The statement that renews the jobs running under the claim id `$2`, with the TTL `$3`, and returns their ids. */
   reclaim(): string {
     const { queueJob: job, queueBatch } = this.#tables;
     return `with claimed as (

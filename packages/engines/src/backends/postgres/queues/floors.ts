@@ -27,7 +27,7 @@ export interface Floors {
 const SLOW_MS = 3;
 const SLOW_PROBES_MIN = 2;
 const SLOW_BATCHES_MS = 0.5;
-/** The pause after a probe is a multiple of its duration, within these bounds. */
+/** The pause after a probe is `PAUSE_FACTOR` times the probe's duration, within the two bounds below. */
 const PAUSE_FACTOR = 30;
 const PAUSE_MIN_MS = 1000;
 const PAUSE_MAX_MS = 5000;
@@ -51,7 +51,7 @@ export class ScanFloors {
   readonly #probe: string;
   readonly #queues = new LruMap<Probed>(QUEUES_MAX);
 
-  /** @param probe A statement that returns the floors, and its own duration as `ms`. */
+  /** @param probe A statement that returns the `Floors` of the queue `$1`, and its own duration in the column `ms`. */
   constructor(env: EngineEnv, query: Query, probe: string) {
     this.#env = env;
     this.#query = query;

@@ -12,7 +12,10 @@ export const NOW = 'statement_timestamp()';
 export const after = (ms: string): string => `${NOW} + ${ms}::float8 * interval '1 millisecond'`;
 export const epochMs = (time: string): string => `floor(extract(epoch from ${time}) * 1000)::bigint`;
 
-/** A `limit` clause whose value the planner cannot see. It then follows the index, even if it expects few rows. */
+/**
+ * A `limit` clause that hides `count` from the planner in a subquery. The planner then reads an index in order and
+ * stops early. With a visible limit and a low row estimate, it might read and sort all matching rows instead.
+ */
 export const limit = (count: string | number): string => `limit (select ${count}::bigint)`;
 /** A condition that finds the jobs of `source` by primary key. A join could be planned as a quadratic loop. */
 export const idIn = (source: string): string => `id = any (array(select id from ${source}))`;
@@ -24,7 +27,7 @@ export const IN_QUEUE: string = `${QUEUE_NAME} = $1`;
 export const IDS: string = `id = any (array(select json_array_elements_text($2::text::json))) and ${IN_QUEUE}`;
 /** The parameter `$2`, for statements in which it is a JSON object with an entry for each job id. */
 export const GIVEN = '(select $2::text::jsonb)';
-/** Finds the jobs whose own rows have the given claims. `heldJobs` also finds those in batches. */
+/** A condition for the jobs that are running under the claims in `$2`. It misses jobs in batches, unlike `heldJobs`. */
 export const FENCED: string = `id = any (array(select jsonb_object_keys(${GIVEN}))) and ${IN_QUEUE}
   and state = 'running' and last_claim = ${GIVEN} -> id ->> 'claimId'`;
 export const CHANGED = 'returning id, key, key_slots, state, due_at, keeps_slot, priority';
@@ -33,9 +36,9 @@ export const since = (floorMs: number | undefined): string =>
   floorMs === undefined ? '' : `and due_at >= to_timestamp(${floorMs / 1000})`;
 
 /**
- * Defines the CTE `hints`, which asks `maintain` to reassign the slots of the keys of the jobs in `changed`. Jobs that
- * have a slot are skipped. Each key gets a hint that is due now. A delayed job of an unordered key adds a second hint,
- * without a priority, for the time at which that job is due.
+ * Defines the CTE `hints`, which inserts hints for the keys of the jobs in `changed`. A hint asks `maintain` to
+ * reassign the slots of a key. Each job that has a key but no slot gets a hint that is due now. If the job is delayed
+ * and its key has several slots, it gets a second hint, without a priority, that is due when the job is.
  */
 export const hintsFor = ({ queueHint }: Tables, changed: string): string => `hints as (
   insert into ${queueHint} (queue, key, due_at, priority)
@@ -44,8 +47,9 @@ export const hintsFor = ({ queueHint }: Tables, changed: string): string => `hin
 )`;
 
 /**
- * Defines `turn`, which has a row if the statement advances the queue's epoch from the value in its own snapshot. The
- * statement then "has the turn": its snapshot contains the changes of every statement that advanced the epoch before.
+ * Defines the CTE `turn`, which advances the queue's epoch if `condition` holds and the epoch has not changed since the
+ * statement's snapshot. The CTE has a row if it succeeds. The statement then "has the turn": its snapshot contains the
+ * changes of every statement that advanced the epoch before.
  */
 export const turn = ({ queue }: Tables, condition: string): string => `turn as (
   insert into ${queue} as current (name, epoch) select $1, 1 where ${condition}
@@ -60,7 +64,10 @@ export const lengthOf = (column: string): string => `coalesce(octet_length(${col
 export const dueAt = (delayMs: string, runAtMs: string): string =>
   `greatest(${after(delayMs)}, to_timestamp(${runAtMs}::float8 / 1000))`;
 
-/** Whether the journal of the row `job` has at least `count` records. Unlike `exists`, it always uses the index. */
+/**
+ * SQL for whether the journal of the row aliased `job` has at least `count` records. It uses a scalar subquery, because
+ * the planner might not use the index for `exists`.
+ */
 export const hasRecords = ({ queueList }: Tables, count: string): string =>
   `(${count} = 0 or (select true from ${queueList} where id = job.id and list = 'journal' and position = ${count} - 1))`;
 

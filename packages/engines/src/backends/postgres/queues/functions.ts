@@ -28,7 +28,10 @@ const RUN_VALUE_MAX_BYTES = 2 ** 19;
 
 const VARIABLES = `job_id text := ${RANDOM_ID}; intake text; line text; message json;`;
 
-/** Adds `message` to the queue `intake`, with the ordered key `line` unless that is null. */
+/**
+ * PL/pgSQL that adds a job to the queue in the variable `intake`, and notifies its workers. The payload is the variable
+ * `message`. The variable `line` is the job's ordered key, or null.
+ */
 const ENQUEUE = `insert into ${ROUTINE_TABLES.queueJob} (id, queue, state, due_at, priority, key, key_slots, size, data)
 values (job_id, intake, case when line is null then 'waiting' else 'waiting-key' end, ${NOW}, 0, line, 1, octet_length(message::text), message);
 if line is not null then insert into ${ROUTINE_TABLES.queueHint} (queue, key, due_at) values (intake, line, ${NOW}); end if;
@@ -38,12 +41,16 @@ const optional = (parameter: string, statement: string): string =>
   `if ${parameter} is not null then ${statement} end if;`;
 
 const digest = (text: string): string => `encode(sha256(${utf8(text)}), 'hex')`;
-/** SQL for the digest of `queue` and the function's parameter `id`. A prefix of it is the stored id (`storedIdOf`). */
+/**
+ * SQL for the digest of `queue` and the SQL function's parameter `id`. The job with that chosen id is stored under a
+ * prefix of this digest, as in `storedIdOf`.
+ */
 const storedId = (queue: string): string => digest(`${digest(queue)} || ',' || ${digest('id')}`);
 
 /**
- * PL/pgSQL that validates a request for a run, and selects its intake queue and ordered key. The key is the id of the
- * run's job, as for a signal sent in a transaction, so all requests for one run keep their order.
+ * PL/pgSQL that validates a request to start or signal a workflow run, and sets the variables `intake` (its queue) and
+ * `line` (its ordered key). The key is the id of the run's job. Signals that an application sends in a transaction use
+ * the same key, so all requests for one run keep their order.
  */
 const OF_RUN = `${check(`char_length(workflow) between 1 and 100 and strpos(workflow, '/') = 0`, 'workflow must have 1 to 100 characters and no "/"')}
 ${checkWhenUsed}

@@ -11,8 +11,9 @@ export const intakeFieldsOf = ({ behind }: OrderedQueueJob): object | undefined 
   behind && { intake: behind.queue, intake_key: behind.key, intake_id: behind.idPrefix };
 
 /**
- * Defines the CTE `overtaking`: the new jobs that have an unfinished intake job with the same key or id prefix ahead of
- * them. Ids are hexadecimal, so appending "g" gives the upper bound of a prefix.
+ * Defines the CTE `overtaking`: the new jobs in `$2` that would overtake work in an intake queue. A job would if its
+ * queue `intake` has an unfinished job with the key `intake_key`, or with an id that starts with `intake_id`. Ids are
+ * hexadecimal, so appending "g" gives the upper bound of a prefix.
  */
 export const overtaking = (tables: Tables): string => `overtaking as materialized (
   select id from json_to_recordset($2::text::json) as jobs (id text, intake text, intake_key text, intake_id text)

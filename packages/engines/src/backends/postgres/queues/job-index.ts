@@ -13,8 +13,8 @@ const hex = (value: string, digits: number): string => `lpad(to_hex(${value}), $
 export const INDEX_POSITION: string = `${hex(`${ADDED_US} / 1000`, 14)} || ${hex(`${ADDED_US} % 1000`, 3)} || ${hex('seq', 14)} || id`;
 
 /**
- * Inserts the terms of the jobs in `source`, which has their `id`, `seq`, `added_at` and `terms`. The offset makes
- * the server compute the position once for each job, instead of once for each term.
+ * SQL that inserts the search terms of the jobs in `source`, which has their `id`, `seq`, `added_at` and `terms`.
+ * `offset 0` makes the server compute `INDEX_POSITION` once for each job, instead of once for each term.
  *
  * @param prefix An expression for the result of `termPrefixOf`.
  */
@@ -66,7 +66,7 @@ export class PostgresJobIndex {
     await this.#query(statement, [queue, JSON.stringify(Object.fromEntries(given)), termPrefixOf(queue)]);
   }
 
-  /** `$2` is the phase, and `$3` the limit. */
+  /** Returns a query for `columns` of the jobs in the phase `$2`, in index order, up to the limit `$3`. */
   #inPhase(columns: string, { after, before, isReversed }: JobIndexRange): string {
     const direction = isReversed ? 'desc' : 'asc';
     return `select ${columns} from ${this.#tables.queueJob}

@@ -48,7 +48,8 @@ export interface JournalQueries {
   /** Sends a worker's rare statements. */
   readonly worker: Query;
   /**
-   * Sends a worker's frequent statements. Without cached plans, a single run would spend most of its time on planning.
+   * Sends a worker's frequent statements, prepared if possible. Otherwise, planning them would take most of the time of
+   * a workflow run.
    */
   readonly workerBatch: BatchQuery;
   readonly applicationBatch: BatchQuery;
@@ -58,7 +59,7 @@ export class PostgresJournals {
   readonly #tables: Tables;
   readonly #wakeups: Wakeups;
   readonly #queries: JournalQueries;
-  /** The frequent statements. */
+  /** The SQL of the frequent statements, which is built only once. */
   readonly #sql: Readonly<Record<'append' | 'appendClosing' | 'post' | 'postBehind' | 'load', string>>;
 
   constructor(tables: Tables, wakeups: Wakeups, queries: JournalQueries) {
@@ -77,7 +78,9 @@ export class PostgresJournals {
   }
 
   /**
-   * Appends records to journals, and renews the claims that have less than half of `ttlMs` left. `extend` may miss
+   * Appends records to journals. Returns the job's inbox length for each write, or undefined if the write is refused.
+   *
+   * It also resets the jobs' `crashes`, and renews claims that have less than half of `ttlMs` left. `extend` may miss
    * these claims, because it skips locked jobs, and each append locks its job.
    */
   async append(queue: string, writes: readonly JournalWrite[], ttlMs: number): Promise<(number | undefined)[]> {
@@ -99,9 +102,12 @@ export class PostgresJournals {
   }
 
   /**
-   * Appends a record in an application's transaction. Above `read committed`, the transaction does not see records that
-   * were written after its snapshot, so its check of the journal and the inbox can fail wrongly. That check is then
-   * repeated on another connection. A failover between check and write would end the transaction.
+   * Appends a journal record in an application's transaction. Returns whether it was stored.
+   *
+   * The write requires that the previous journal record and the message `lastRead` exist. Above `read committed`, the
+   * transaction misses them if they were written after its snapshot. They are then checked on another connection, and
+   * the write is repeated without the check. No failover can lose them in between, because it would end the
+   * transaction.
    */
   async appendWithin(query: Query, queue: string, write: JournalWrite, idleMaxMs: number): Promise<boolean> {
     const { queueJob } = this.#tables;
@@ -122,9 +128,11 @@ export class PostgresJournals {
   }
 
   /**
-   * The CTEs that lock the jobs and insert their journal records. A claim needs renewal if it expires within `$2`
-   * milliseconds. `parametersOf` returns `$3` to `$5`. The lock keeps the claim from passing to another worker, which
-   * would read the journal before this write commits.
+   * The CTEs that lock jobs (`held`) and insert their journal records (`stored`). `parametersOf` returns `$3` to `$5`.
+   * The column `renews` is true if the job's claim expires within `$2` milliseconds, or if it has `crashes` to reset.
+   *
+   * Without the lock, another worker could claim a job before this write commits, and read its journal without the
+   * record.
    */
   #appending(): string {
     const { queueJob, queueList } = this.#tables;

@@ -8,7 +8,10 @@ import type { Tables } from '../schema.ts';
 import { heldJobs, keptRunning } from './batches.ts';
 import { after, FENCED, GIVEN, IN_QUEUE, NOW } from './fragments.ts';
 
-/** The key of a hint that holds a pinned claim's renewals: this prefix, and then the ids of the job and the claim. */
+/**
+ * The renewals of a pinned claim update a row in the table of hints. The `key` of that row is this prefix, followed by
+ * the ids of the job and the claim.
+ */
 const PREFIX = '\u0001pin ';
 const PIN_KEY = `'${PREFIX}' || id || last_claim`;
 

@@ -85,8 +85,8 @@ export interface PostgresQueueOptions {
 const LOCK_TIMEOUT_MS = 50;
 const BATCH_LOCK_TIMEOUT_MS = 2000;
 /**
- * An `add` returns an id for each duplicate. With more jobs than this, that response may not fit into the socket's
- * buffer. See `locked-response.ts`.
+ * The most jobs for which the response of an `add` is sure to fit into the socket's buffer. The response has an id for
+ * each duplicate. A larger `add` may set a TCP timeout, for the reason given in `locked-response.ts`.
  */
 const TWINS_IN_BUFFER_MAX = 1500;
 
@@ -172,8 +172,8 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
 
   #insert(queue: string, jobs: readonly NewQueueJob[], [statement, values = []]: Parameters<Query>): ReturnType<Query> {
     const notifying = `${statement}, ${notifiedColumn(this.#tables, { topic: '$1', at: values.length + 1 })}`;
-    // The argument is the number of lookups. A statement that looks for neither duplicates nor intake jobs reads no
-    // table, so any cached plan suits it.
+    // `#batchQuery` uses the number of lookups to decide whether a cached plan is safe. A statement that looks for
+    // neither duplicates nor intake jobs reads no table, so it counts as 0 however many jobs it adds.
     const query = this.#batchQuery(jobs.some(mayCollide) || jobs.some(isBehindIntake) ? jobs.length : 0);
     return untilUnlocked(this.#env, 'PostgreSQL', () =>
       query(notifying, [...values, ...this.#wakeups.parametersFor(queue)]).catch((error: unknown) =>

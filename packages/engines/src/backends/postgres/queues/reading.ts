@@ -38,8 +38,8 @@ export const STORED_STATES: Readonly<Record<QueueJobState, readonly string[]>> =
 };
 
 /**
- * A condition for the jobs that are in the state `stored` and have the public `state`. Except for `batched`, they are
- * one range of the index.
+ * A condition for the jobs that have the public `state` and are in `stored`, one of its `STORED_STATES`. Unless
+ * `stored` is `batched`, these jobs are one range of an index.
  */
 function range(tables: Tables, stored: string, state: QueueJobState): string {
   if (stored === 'batched') return batchedJobs(tables);
@@ -58,7 +58,10 @@ export class ReadingStatements {
     this.#tables = tables;
   }
 
-  /** `$2` lists the ids, and `$3` is the size beyond which values are left out, or null. */
+  /**
+   * The statement that reads the jobs whose ids are in `$2`. If a job's payload or result has more than `$3` bytes,
+   * both are left out. A null `$3` means no limit.
+   */
   get(): string {
     const found = `select *, $3::bigint is not null and ${exceeds('$3::bigint')} as abridged, ${isBatched(this.#tables)} as batched
   from ${this.#tables.queueJob} where ${IDS} and state <> 'expired' offset 0`;
@@ -107,8 +110,8 @@ export class ReadingStatements {
   }
 
   /**
-   * Lists the unfinished jobs of the key `$2`, up to the limit `$3`. Those in its line come first, from the `TURN` `$4`
-   * and the `seq` `$5`. Then come the jobs with a slot, from the `seq` `$6`.
+   * The statement that lists up to `$3` unfinished jobs of the key `$2`. Jobs that wait for a slot come first, starting
+   * after the position (`TURN`, `seq`) = (`$4`, `$5`). Jobs that have a slot follow, starting after `seq` = `$6`.
    */
   listKey(): string {
     const ofKey = `${this.#tables.queueJob} where key = $2 and ${IN_QUEUE}`;

@@ -40,13 +40,14 @@ import { IS_PIN, IS_PINNED, pinRenewal } from './pins.ts';
 import { PHASE, RANK, TURN, USES_SLOT } from './tables.ts';
 
 /**
- * The floors of `floors.ts` stay this far behind the clock, so that a job whose `add` commits within this time is not
- * missed.
+ * A floor (see `floors.ts`) is at least this far in the past. Scans that start at the floor therefore still find a job
+ * whose `add` took up to this long to commit.
  */
 const FLOOR_MARGIN_MS = 1000;
 /**
- * A probe reads up to this many waiting jobs with a positive priority, and as many with a negative one. If it reaches
- * the limit, the floor for claims is 0, so they scan from the start.
+ * The `probe` statement reads up to this many waiting jobs with a positive priority, and as many with a negative one.
+ * If it reaches the limit, it cannot know their earliest `due_at`. It then returns 0 as the floor, so claims scan all
+ * jobs.
  */
 const PROBED_MAX = 1000;
 
@@ -74,7 +75,7 @@ const RECOVERED = `crashes = crashes + 1, state = case when cancelling then 'can
     due_at = case when cancelling then ${NOW} else added_at end`;
 
 export interface AddShape {
-  /** Whether other senders may add the same jobs. */
+  /** Whether any new job has a chosen id or a dedupe key, and so may collide with an existing or concurrent job. */
   readonly mayCollide: boolean;
   /** Whether any new job may replace a cancelled job with the same id. It implies `mayCollide`. */
   readonly replacesCancelled: boolean;
@@ -102,7 +103,10 @@ export class QueueStatements {
     this.#tables = tables;
   }
 
-  /** Adds one job without a key, a dedupe key or a delay. This commonest call is much quicker to plan than `add`. */
+  /**
+   * The statement that adds one job for which `isPlainJob` holds. That is the most common call, and this statement is
+   * much quicker to plan than that of `add`.
+   */
   addPlain(): string {
     return `insert into ${this.#tables.queueJob} (queue, id, priority, data, options, size, state, due_at, key_slots)
 values ($1, $2, $3::int, $4::text::json, $5::text::json, octet_length($4::text), 'waiting', ${NOW}, 1) on conflict (id) do nothing returning 1 as added`;
@@ -112,8 +116,8 @@ values ($1, $2, $3::int, $4::text::json, $5::text::json, octet_length($4::text),
    * The statement that adds jobs. `$2` lists the jobs, and `$3` their payloads. The payloads are separate, because
    * PostgreSQL cannot extract a field from a JSON object if it contains an escaped NUL.
    *
-   * In a transaction, a duplicate locks its twin, so that the twin cannot start before the commit. Unless the duplicate
-   * is a debounce, that lock is shared, and blocks no other `add`.
+   * In a transaction, it locks each existing job that has the dedupe key of a new job, so that the existing job cannot
+   * start before the commit. Unless the new job is debounced, that lock is shared, and blocks no other `add`.
    */
   add(shape: AddShape): string {
     const { mayCollide, replacesCancelled, hasFingerprints, lockTimeoutMs, isIndexed, mayStall, checksIntake } = shape;
@@ -161,8 +165,9 @@ select ${mayCollide ? TWIN_IDS : 'null'} as twins,
   }
 
   /**
-   * Defines the CTE `used`: the ids that are stored with a different fingerprint than the new job has. If a concurrent
-   * statement takes an id first, the insertion violates the primary key, and the retry finds that job.
+   * Defines the CTE `used`: the ids of new jobs that are already stored with a different fingerprint. It misses an id
+   * that a concurrent statement is adding. The insert then violates the primary key, and the retry of `add` finds that
+   * id.
    */
   #usedIds(): string {
     return `used as materialized (
@@ -173,11 +178,12 @@ select ${mayCollide ? TWIN_IDS : 'null'} as twins,
   }
 
   /**
-   * Deletes the cancelled jobs that are being replaced, unless one of them is still running.
+   * The CTEs that delete the cancelled jobs whose ids new jobs reuse (`replacesCancelled`). They delete nothing if one
+   * of those jobs is still running after its cancellation was requested.
    *
    * Above `read committed`, the snapshot may show a job as unfinished although it has been cancelled since. The new job
-   * would then be dropped as its duplicate. A changed row has an `xmax`, so `changed` locks those rows, which causes a
-   * serialization failure instead.
+   * would then be dropped as a duplicate. To prevent that, the CTE `changed` locks the rows that may have changed,
+   * which are those with an `xmax`. If one has changed, the lock causes a serialization failure.
    */
   #freeIds(lockTimeoutMs: number | undefined, unlessUsed: string): string {
     const job = this.#tables.queueJob;
@@ -258,8 +264,10 @@ select to_json(array(select jsonb_object_keys(${GIVEN}) collate "C" except selec
   }
 
   /**
-   * The statement of `maintain`. `$2` to `$4` are `keepMs`, `keepDeadMs` and `keepIdsMs`. It commits without waiting
-   * for the disk. If a crash undoes its work, that work is due again. A claim that depends on it flushes both commits.
+   * The statement of `maintain`. `$2` to `$4` are `keepMs`, `keepDeadMs` and `keepIdsMs`.
+   *
+   * It commits without waiting for the disk. If a server crash undoes its work, a later call repeats that work. A claim
+   * that builds on the work is safe, because its own commit also flushes all earlier ones.
    */
   maintain(retention: QueueRetention, floors: Floors | undefined): string {
     const { keepMax, keepCancelledMax = keepMax, keepDeadMax, keepIdsMs } = retention;
@@ -297,9 +305,9 @@ select (select cardinality(outdated.ids) >= least(${MAINTAIN_MAX}, cardinality(a
   }
 
   /**
-   * SQL for the leading part of the array `ids` in `source` that one statement may delete. It ends once the jobs' lists
-   * add up to `DELETED_ROWS_MAX` records, as estimated from their last positions. The lists are not read if no job of
-   * the queue has `terms`, because only those queues have lists.
+   * SQL for the first job ids of the array `ids` in `source`, as many as one statement may delete. A job's journal,
+   * inbox and output are deleted with it, so the result ends once those add up to about `DELETED_ROWS_MAX` records.
+   * Only jobs with `terms` have such lists. If the queue has no such job, the result is all of `ids`.
    */
   #affordable(source: string): string {
     const { queueJob, queueList } = this.#tables;
@@ -316,8 +324,8 @@ select (select cardinality(outdated.ids) >= least(${MAINTAIN_MAX}, cardinality(a
    * The CTEs that assign free slots for the keys whose hints are due. They do so only if the statement advances the
    * queue's epoch (see `turn`), so the count of used slots cannot miss a concurrent assignment.
    *
-   * If a job that is next in line is locked, its key gets a new hint. If more hints are due than one call can handle,
-   * it takes those with the highest priority as well as the oldest.
+   * If the next job in a key's line is locked, the key gets a new hint for a later call. One call handles the oldest
+   * `MAINTAIN_MAX` hints. If it reaches that limit, it also handles up to as many hints of a higher priority.
    */
   #assignSlots(floors: Floors | undefined): string {
     const { queueJob: job, queueHint: hint } = this.#tables;
@@ -405,7 +413,8 @@ select (select cardinality(outdated.ids) >= least(${MAINTAIN_MAX}, cardinality(a
   }
 
   /**
-   * Wraps an update of jobs in a statement that also inserts the hints for their keys, and returns their number.
+   * Wraps `update`, an SQL update of jobs, in a statement that also inserts hints for the keys of the changed jobs. The
+   * statement returns the number of changed jobs.
    *
    * @param toLock A condition for the jobs to lock first. Pass it if they may be in a batch. `update` can then refer to
    * the CTEs of `lockedJobs`.

@@ -17,16 +17,22 @@ import { VERSION_STEP } from '../../support/queues/queue-stages.ts';
 import { columns, droppedForeignKeys, droppedIndex, identitySequence, index, table } from '../migrations/steps.ts';
 import type { Tables } from '../schema.ts';
 
-/** The rank of jobs that have crashed twice. It is beyond all priorities, so that they can be claimed separately. */
+/**
+ * The `URGENCY` of suspects, the jobs that have crashed twice. It sorts after all priorities, so that suspects have
+ * their own index range and can be claimed separately.
+ */
 export const SUSPECT_RANK = 2000;
 
-/** Orders the claimable jobs of one version. */
+/** SQL for the sort key of claimable jobs within one version: higher priorities first, and suspects last. */
 export const URGENCY: string = `(case when crashes >= 2 then ${SUSPECT_RANK} else -priority end)`;
 
 /** Sorts claimable jobs by version and urgency, ahead of `due_at` in the main index. It is 0 in all other states. */
 export const RANK: string = `(case when state <> 'waiting' then 0 else version * ${VERSION_STEP} + ${URGENCY} end)`;
 
-/** The first sort key of a key's line, ahead of `seq`. It is constant for an ordered key, which ignores delays. */
+/**
+ * SQL for the sort key, ahead of `seq`, of the jobs that wait for a slot of one key. It is `due_at` if the key has
+ * several slots. For an ordered key it is constant, so that a delay does not change the order of its jobs.
+ */
 export const TURN = `(case when key_slots > 1 then due_at else '-infinity' end)`;
 
 /** Whether a job with a key is unfinished and has one of the key's slots. */
@@ -36,8 +42,9 @@ export const HAS_SLOT = `state in ('waiting', 'waiting-time', 'running')`;
 export const USES_SLOT: string = `(${HAS_SLOT} or keeps_slot)`;
 
 /**
- * The queue's name, as an expression that the main index does not match. Lookups by id or key use it to avoid that
- * index. The statistics are often out of date, and the planner would otherwise scan a whole state to find one job.
+ * SQL for the column `queue`, in a form that the index on `(queue, state, …)` does not match. Lookups by id or key use
+ * it to keep the planner from choosing that index. With outdated statistics, the planner would otherwise scan all jobs
+ * in a state to find one.
  */
 export const QUEUE_NAME = `(queue || '')`;
 
@@ -102,7 +109,10 @@ export const queueSchema = (tables: Tables): MigrationStep[] => [
   ),
 ];
 
-/** Finds the most urgent jobs that wait for an unordered key. Without it, the server sorts the key's whole line. */
+/**
+ * Creates the index that orders by priority the jobs waiting for a key with several slots. Without it, assigning a slot
+ * would sort all waiting jobs of that key.
+ */
 export const queuePriorityIndex = (tables: Tables): MigrationStep =>
   index(
     'quorate_queue_job_urgent',
