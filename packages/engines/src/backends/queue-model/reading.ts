@@ -28,7 +28,9 @@ const KEY_CURSOR = /^([0-2])\/([\da-f]+)$/;
 export const inStage = (stage: JobStage, from?: string, to?: string): JobRange =>
   rangeOf('stage', `${stage}/`, from, to);
 
-/** The jobs of a stage that is ordered by time, up to and including `ms`. */
+/**
+ * Returns the index range of the jobs in `stage` whose `due` time is at most `ms`. The stage must be ordered by time.
+ */
 export const dueBy = (stage: JobStage, ms: number): JobRange => inStage(stage, '', timeKey(ms + 1));
 
 const stagesOf = (state: QueueJobState): readonly JobStage[] => (state === 'waiting' ? WAITING_STAGES : [state]);
@@ -39,8 +41,8 @@ export class QueueReader {
   readonly wallMs: number;
 
   /**
-   * @param now The time of the whole call, in whole milliseconds.
-   * @param wallMs The time since the Unix epoch, if `now` is on another clock.
+   * @param now The current time in whole milliseconds. All queries of this reader use it.
+   * @param wallMs The same instant in milliseconds since the Unix epoch, if `now` is on another clock.
    */
   constructor(table: JobTable, now: number, wallMs: number = now) {
     this.table = table;
@@ -186,7 +188,10 @@ export class QueueReader {
   }
 }
 
-/** Returns the first jobs that fit into one response, and at least one. */
+/**
+ * Returns the first of `jobs` that fit into one response of `CLAIM_MAX_BYTES`. The very first job is included whatever
+ * its size.
+ */
 export function fitting(jobs: readonly Job[], valueMaxBytes?: number): Job[] {
   let sizeBytes = 0;
   return jobs.filter((job, index) => {

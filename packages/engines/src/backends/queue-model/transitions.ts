@@ -15,7 +15,10 @@ import { endingOf, termsText } from '../support/queues/job-index.ts';
 import { hasEnded, isFinished } from '../support/queues/queue-stages.ts';
 import type { Job } from './job.ts';
 
-/** When a change happens: the time, and the position that puts a job behind all others. */
+/**
+ * The moment at which a job changes. `position` is a new sort position, for a change that moves the job behind the
+ * other waiting jobs.
+ */
 export interface Moment {
   /** The current time in milliseconds. Delays and claims are measured on this clock. */
   readonly now: number;
@@ -41,7 +44,10 @@ const dueAt = (
   { now, wallMs = now }: Moment,
 ): number => now + Math.ceil(Math.max(delayMs, runAtMs - wallMs));
 
-/** Frees the slot of a job that is being delayed. A job with an ordered key keeps its slot. */
+/**
+ * Takes a job that is being delayed out of its key's line, or frees its slot. A job with an ordered key (`limit` is 1)
+ * is unchanged, so that later jobs cannot overtake it.
+ */
 const withoutSharedSlot = (job: Job): Job => (job.limit > 1 ? { ...job, turn: undefined } : job);
 
 const finished = (job: Job, stage: FinishedJobState, { now, position }: Moment): Job => ({
@@ -54,7 +60,10 @@ const finished = (job: Job, stage: FinishedJobState, { now, position }: Moment):
   dedupe: undefined,
 });
 
-/** Makes the compiler report a new field of `NewQueueJob`. `created` or its callers must handle each field. */
+/**
+ * `NewQueueJob`, with its fields listed so that adding one causes a compile error here. Handle the new field in
+ * `created` or its callers, and then list it.
+ */
 type StoredJob = EveryField<
   NewQueueJob,
   | 'id'
@@ -93,8 +102,8 @@ export function created(spec: StoredJob, at: Moment): Job {
     turn: undefined,
     dedupe: spec.dedupeKey,
     claim: undefined,
-    // The unset fields are listed, because transitions copy the job with a spread. A spread that adds a property is
-    // several times slower than one that replaces a property.
+    // Unset fields are listed as undefined for speed. Later transitions copy the job with a spread, which is several
+    // times slower if it adds a property than if it replaces one.
     started: undefined,
     progress: undefined,
     error: undefined,
@@ -126,7 +135,10 @@ export function claimed(
   };
 }
 
-/** Extends a claim. Returns undefined unless the job is running under it. Only a running job has a `claim`. */
+/**
+ * Extends a job's claim to `ttlMs` from now, and stores the `progress` and `options` that `claim` reports. Returns
+ * undefined unless the job is running under that claim.
+ */
 export function renewed(job: Job, claim: QueueClaim, ttlMs: number, { now }: Moment): Job | undefined {
   if (job.claim !== claim.claimId) return undefined;
   const { progress = job.progress, options = job.options } = claim;
@@ -147,8 +159,8 @@ export const restartOf = (settlement: QueueSettlement): JobRestart | undefined =
   settlement.kind === 'release' ? settlement.restart : undefined;
 
 /**
- * Returns the record that a release appends to the job's journal. Returns undefined if there is none, or if the
- * journal's length is not the one that the settlement expects.
+ * Returns the journal record to store with a `release` settlement. Returns undefined if the settlement has no record,
+ * or if the length of the job's journal differs from `follows.journal`.
  */
 export const recordOf = (job: Job, settlement: QueueSettlement): string | undefined =>
   settlement.kind === 'release' && (job.journal ?? 0) === settlement.follows?.journal ? settlement.record : undefined;
@@ -190,7 +202,10 @@ export function settled(before: Job, settlement: QueueSettlement, at: Moment): J
 
 const isQueued = ({ stage }: Job): boolean => stage !== 'running' && !hasEnded(stage);
 
-/** Restores the dedupe key of a job that was released before it started. The caller checks that the key is free. */
+/**
+ * Restores a job's dedupe key, which claiming the job has cleared. Returns undefined unless the job is waiting or
+ * delayed and has used no attempt. The caller must check that no other job has the key.
+ */
 export const withDedupeKey = (job: Job, dedupe: string): Job | undefined =>
   isQueued(job) && job.attempt === 0 ? { ...job, dedupe } : undefined;
 
@@ -266,8 +281,9 @@ export function reopened(job: Job, { data, version = job.version }: JobReopening
 }
 
 /**
- * Applies a debounce: the existing job `twin` takes the due time, options and payload size of `duplicate`. It is not
- * delayed beyond `waitMaxMs` after it was added. Returns undefined if `twin` no longer has the dedupe key.
+ * Applies a debounce. `duplicate` is a new job with the same dedupe key as the existing job `twin`. Returns `twin` with
+ * the due time, options and payload size of `duplicate`, but due at most `waitMaxMs` after `twin` was added. Returns
+ * undefined if `twin` no longer has the dedupe key.
  */
 export function debounced(twin: Job, duplicate: Job, at: Moment, waitMaxMs: number = Infinity): Job | undefined {
   if (twin.dedupe !== duplicate.dedupe) return undefined;

@@ -22,7 +22,10 @@ interface Entry {
   readonly identity: Identity | undefined;
   /** The home shard of the job's identity. For a job without an identity, it equals `shard`. */
   readonly home: number;
-  /** The version of a forwarding record that has turned out to be out of date. */
+  /**
+   * Set if the job's identity has a forwarding record whose job no longer exists. It is the `version` of that record,
+   * which the next reservation replaces.
+   */
   replaces?: string | undefined;
   /** Set once the home shard has accepted the reservation of the job's identity. */
   isReserved?: boolean;
@@ -38,8 +41,8 @@ function entryOf(shards: ShardSet, job: NewQueueJob): Entry {
       ? undefined
       : (`dedupe ${dedupeKey}` as const);
   const home = identity && shards.homeOf(identity);
-  // A debounce's hidden key is derived from its dedupe key. So all jobs with that key have one home, and can stay
-  // there.
+  // A debounced job without a key of its own gets an internal key, derived from its dedupe key. All jobs with that
+  // internal key have the same home shard, so they are stored there, like jobs without a key.
   const shard =
     key === undefined || key.startsWith(DEBOUNCE_KEY_PREFIX) ? (home ?? shards.ofId(id)) : shards.ofKey(key);
   const keepsId = isNamed || shard === shards.ofId(id);
@@ -52,7 +55,10 @@ const homesOf = (entries: readonly Entry[]): number[] => entries.map(({ home }) 
 const shardsOf = (entries: readonly Entry[]): number[] => entries.map(({ shard }) => shard);
 const jobsOf = (entries: readonly Entry[]): NewQueueJob[] => entries.map(({ job }) => job);
 
-/** One call of `add`. It is atomic only within each shard. All jobs of a key are in the same shard. */
+/**
+ * Performs one `add` call on a queue with shards. Each shard stores its jobs atomically, but the call as a whole is not
+ * atomic.
+ */
 export class ShardedAdd {
   readonly #shards: ShardSet;
   readonly #entries: readonly Entry[];
@@ -71,7 +77,8 @@ export class ShardedAdd {
     const entries = this.#entries;
     const displaced = entries.filter(isDisplaced);
     let open = entries;
-    // Reserving can already change the queue: if a debounce has a twin in another shard, `#probe` replaces its payload.
+    // `#reserve` can already change the queue: if another shard has a job with a debounced job's dedupe key, it
+    // replaces that existing job's payload.
     let mayHaveAdded = displaced.some(({ job }) => job.replaces);
     try {
       if (displaced.length > 0) await this.#reserve(displaced);
@@ -82,8 +89,9 @@ export class ShardedAdd {
       await this.#shards.toEach(open, shardsOf(open), (name, own) => this.#store(name, own));
     } catch (error) {
       if (this.#used.size === 0) throw error;
-      // Ends the reservations, or later calls would wait for them. That leaves records without a job, which the next
-      // sender replaces or maintenance deletes.
+      // The call is refused, so it ends its reservations. Otherwise later calls with the same ids or dedupe keys would
+      // wait for them. This leaves forwarding records without a job, which a later `add` replaces or maintenance
+      // deletes.
       await this.#endReservations(displaced.filter(({ isReserved }) => isReserved));
       throw new UsedIdsError(this.#used, mayHaveAdded);
     }
@@ -131,13 +139,14 @@ export class ShardedAdd {
   }
 
   /**
-   * Reserves the identities in their home shards. When it resolves, each job either may be stored, or has an `outcome`
-   * because it is a duplicate of a job in another shard.
+   * Reserves the identity (chosen id or dedupe key) of each entry's job in its home shard. Afterwards, each entry
+   * either has `isReserved`, so that its job may be stored, or has an `outcome` because its job is a duplicate.
    */
   async #reserve(entries: readonly Entry[]): Promise<void> {
     const shards = this.#shards;
     for (let left = entries, round = 0; left.length > 0; round++) {
-      // The first round finds outdated records, and the second replaces them. Further rounds wait for another sender.
+      // The first two rounds need no pause: one finds forwarding records whose job is gone, and the next replaces them.
+      // If entries are still left, another process is adding the same identity, and needs time to finish.
       if (round > 1) await this.#pause();
       const found = await shards.map(left, homesOf(left), (home, own) => shards.store.reserve(home, this.#writes(own)));
       for (const [at, entry] of left.entries()) entry.isReserved = found[at] === undefined;
@@ -150,7 +159,11 @@ export class ShardedAdd {
     }
   }
 
-  /** Looks for the jobs that already have these identities. */
+  /**
+   * Checks for each entry whether the shard that `forwards` names for it has a job with the same identity. If so, the
+   * entry is a duplicate and gets its `outcome`. If not, its forwarding record is marked for replacement, unless that
+   * record is still pending.
+   */
   async #probe(entries: readonly Entry[], forwards: readonly StoredForward[]): Promise<void> {
     const shards = this.#shards;
     const targets = forwards.map(({ shard }) => shard);
@@ -164,8 +177,9 @@ export class ShardedAdd {
   }
 
   /**
-   * Confirms the reservations of jobs that are now stored. A sender that stalls can lose its reservation to another
-   * sender. If its job has a chosen id, that job is then a duplicate, and is cancelled and deleted.
+   * Confirms the reservations of jobs that are now stored. If this process has stalled, another process may have taken
+   * over a reservation and added the same job. This call's job is then cancelled and deleted as a duplicate, but only
+   * if it has a chosen id.
    */
   async #confirm(entries: readonly Entry[]): Promise<void> {
     const shards = this.#shards;
@@ -177,7 +191,8 @@ export class ShardedAdd {
       await store.queues.cancel(name, ids);
       await store.queues.delete(name, ids);
     });
-    // A retryable error makes the caller add the job again, which compares its fingerprint with the other sender's job.
+    // A deleted duplicate that has a fingerprint must still be compared with the job that the other process has added.
+    // This error makes the caller retry the `add`, which does that comparison.
     if (late.some(({ job }) => job.fingerprint !== undefined)) throw this.#contended();
     for (const entry of late) entry.outcome = { id: undefined };
   }

@@ -1,6 +1,7 @@
 /**
- * Claims jobs from the shards of a queue. A round visits each shard that had work when the round began. Each claim goes
- * to one shard, and mostly shares its request with the settlements, so batches are as large as without shards.
+ * Claims jobs from the shards of a queue. It visits the shards in rounds, and a round includes each shard that had work
+ * when the round began. Each claim goes to a single shard, usually in the same request as the settlements for that
+ * shard. A request therefore carries as many jobs as it would without shards.
  */
 import { LruMap } from '@quorate/patterns/resilience';
 import type { QueueClaimRequest, QueueExchange, QueueSettlement } from '../../ports/queue-store.ts';
@@ -8,7 +9,7 @@ import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { locate } from './forwards.ts';
 import { allOf, grouped, type ShardSet } from './shard-set.ts';
 
-/** A round moves on to the next shard after this time, even if the current shard still has jobs. */
+/** How long claims keep going to one shard. After this time they move to the next, even if the first still has jobs. */
 const VISIT_MS = 20;
 const ATTEMPTS_REMEMBERED = 1000;
 const HELD_REMEMBERED = 100_000;
@@ -23,8 +24,8 @@ export class ShardedClaims {
   /** The shard of each job that this process has claimed, by job id. */
   readonly #held = new LruMap<number>(HELD_REMEMBERED);
   /**
-   * The latest attempt of each claim, by claim id. A repeated claim must start in the shard that this attempt asked
-   * last, because it may already hold jobs there.
+   * The latest attempt of each claim request, by claim id. A retry must first go to the shard to which the previous
+   * attempt was last sent, because that attempt may have claimed jobs there.
    */
   readonly #attempts = new LruMap<Attempt>(ATTEMPTS_REMEMBERED);
   /** When each shard needs maintenance, as far as is known. */
@@ -32,7 +33,7 @@ export class ShardedClaims {
   /** The shards that remain in the current round. Claims go to the first of them. */
   #round: readonly number[] = [];
   #visitEndsAt: number | undefined;
-  /** The next round starts after this shard. */
+  /** The shard that was sent the latest claim. The next round of visits starts with the shard after it. */
   #last: number;
 
   constructor(shards: ShardSet) {
@@ -88,8 +89,8 @@ export class ShardedClaims {
   async #claimInNewRound(claim: QueueClaimRequest, attempt: Attempt): Promise<QueueExchange['jobs']> {
     const round = await this.#shardsWithWork(claim);
     for (const [at, shard] of round.entries()) {
-      // The worker has repeated the claim, so it has abandoned this attempt, and would never run the jobs that it
-      // claims.
+      // Stops if the worker has retried this claim request meanwhile. The worker no longer waits for `attempt` then, so
+      // it would never run any jobs that `attempt` claimed.
       if (this.#attempts.peek(claim.claimId) !== attempt) break;
       this.#round = round.slice(at);
       attempt.shard = shard;

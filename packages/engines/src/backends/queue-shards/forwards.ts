@@ -4,12 +4,13 @@ import { type ShardSet, sumOf } from './shard-set.ts';
 import type { Identity } from './shard-store.ts';
 
 /**
- * How many ids of a lookup may be unknown to their home shards before all shards are searched for them. `half` is for
- * the API, which looks up each id in two forms, of which only one exists (see `storedIdsOf`).
+ * How many of the ids passed to `locate` are expected not to exist. If their home shards lack more of them than that,
+ * `locate` searches all shards. `half` is for ids from the application: `storedIdsOf` can turn one such id into two
+ * candidates, of which only one exists.
  */
 export type Missing = 'none' | 'half';
 
-/** Returns the shard of each job. For a job that does not exist, it returns the home of its id. */
+/** Returns the index of the shard that stores each job. For an id without a job, it returns the id's home shard. */
 export async function locate(shards: ShardSet, ids: readonly string[], missing: Missing): Promise<number[]> {
   const homes = ids.map((id) => shards.ofId(id));
   const found = await shards.map(ids, homes, (home, own) => shards.store.locate(home, own));
@@ -20,8 +21,9 @@ export async function locate(shards: ShardSet, ids: readonly string[], missing: 
 }
 
 /**
- * Searches all shards for jobs, and restores their forwarding records. A failover of the home shard can lose a record
- * while its job survives on another server.
+ * Searches all shards for the jobs with these ids, and returns the shard of each job that it finds. It also rewrites
+ * their forwarding records, because a failover of a home shard can lose a record while the job survives on another
+ * server.
  */
 async function recover(shards: ShardSet, ids: readonly string[]): Promise<Map<string, number>> {
   const pages = await shards.toAll((name) => shards.store.queues.get(name, ids, 0));
@@ -35,7 +37,10 @@ async function recover(shards: ShardSet, ids: readonly string[]): Promise<Map<st
   return found;
 }
 
-/** Checks one page of each shard's forwarding records, and deletes those whose job is gone. Returns their number. */
+/**
+ * Checks one page of each shard's forwarding records, and deletes the records whose job is gone. Returns how many it
+ * has deleted.
+ */
 export async function deleteUnusedForwards(shards: ShardSet, which: 'due' | 'all'): Promise<number> {
   const { store } = shards;
   const deleteIn = async (home: string, shard: number): Promise<number> => {

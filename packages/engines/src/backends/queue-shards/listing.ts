@@ -52,8 +52,9 @@ export async function listFinished(
   if (cursor !== undefined && !/^\d{1,15} \d{1,15} \d{1,3}$/.test(cursor)) throw invalidCursor(cursor);
   const [timeMs, seq, lastShard] = cursor?.split(' ').map(Number) ?? [];
   const direction = range.isEarliestFirst === true ? -1 : 1;
-  // Jobs with equal positions are listed in the order of their shards. So the shards after the cursor's shard must
-  // include the cursor's own position.
+  // `startOf` returns the position after which a shard's listing continues. Jobs in different shards can have equal
+  // positions, and are then listed in shard order. So for the shards after `lastShard`, it steps back by one, to
+  // include a job at exactly the cursor's position.
   const startOf = (shard: number): FinishedPosition | undefined =>
     cursor === undefined ? undefined : { timeMs: timeMs!, seq: shard > lastShard! ? seq! + direction : seq! };
   const { items, lastOf, hasMore } = await merge<StoredQueueJob & FinishedPosition>(shards, {

@@ -1,6 +1,7 @@
 /**
- * Sends each call either to a whole queue or to its shards. A process that has not declared the shards, such as the
- * command line, learns of them when the store rejects its first call. So queues without shards pay nothing.
+ * Routes each queue call: to the queue's shards if it has any, and otherwise directly to the store. A process that has
+ * not declared a queue's shards, such as the CLI, learns of them when the store rejects its first call. Queues without
+ * shards therefore need no extra request.
  */
 import type { DueAnswer, DueQuery } from '../../ports/due-work.ts';
 import type { QueueStore } from '../../ports/queue-store.ts';
@@ -20,7 +21,7 @@ interface Route {
 }
 
 export class ShardRouter {
-  /** The port for whole queues. */
+  /** The `QueueStore` for callers to use. It takes ordinary queue names, and routes calls to shards where necessary. */
   readonly queues: QueueStore;
   readonly #env: EngineEnv;
   readonly #store: ShardStore;
@@ -35,8 +36,9 @@ export class ShardRouter {
       declareShards: (queue, count) => void this.#routeOf(queue, count),
       claimWaiter: (queue, listener) => {
         const waiter = this.#routes.has(queue) ? undefined : store.queues.claimWaiter?.(queue, listener);
-        // A claim cannot wait on several servers. The route is checked on each claim too, because the worker's first
-        // exchange may reveal that the queue has shards.
+        // A queue with shards has no waiting claims, because one claim cannot wait on several servers. `#routes` is
+        // checked again for each claim, because this process may learn of the shards only after it has created the
+        // waiter.
         return waiter && { claim: (...terms) => (this.#routes.has(queue) ? undefined : waiter.claim(...terms)) };
       },
     };
@@ -55,7 +57,8 @@ export class ShardRouter {
     return parts.map(({ length }) => {
       end += length;
       if (length === 1) return answers[end - 1];
-      // The answer omits `isNotified`: a wake-up on a shard's own server can miss a process that does not listen there.
+      // The combined answer omits `isNotified`, so the caller polls as usual. A shard may publish wake-ups only on its
+      // own server, where this process may not be subscribed.
       return { dueInMs: Math.min(...answers.slice(end - length, end).map((answer) => answer?.dueInMs ?? 0)) };
     });
   }
@@ -64,7 +67,8 @@ export class ShardRouter {
     const toShards = ({ port, isFixed, shards }: Route, parameters: readonly unknown[]): Promise<unknown> => {
       const result = isFixed.before(port[method] as Send)(...parameters);
       if (method !== 'maintain') return result;
-      // Stores the number of shards again, because a failover can lose it while the shards survive on other servers.
+      // After each `maintain`, `#fix` stores the queue's number of shards again. A failover can lose that number while
+      // the shards survive on other servers.
       return result.then((hasMore) => this.#fix(shards).then(() => hasMore));
     };
     return (queue, ...parameters) => {

@@ -4,7 +4,10 @@ import type { EngineEnv } from '../../runtime/async/time.ts';
 import { asUnknown, EngineError } from '../../runtime/errors/engine-error.ts';
 import { type Identity, type ShardStore, shardName } from './shard-store.ts';
 
-/** The last hexadecimal digits of an id select its shard. This and `hashKey` are part of the stored format. */
+/**
+ * How many hexadecimal digits at the end of a job id select its shard. Changing this number or `hashKey` would make
+ * stored jobs unfindable.
+ */
 const ID_DIGITS = 6;
 
 export class ShardSet {
@@ -28,7 +31,10 @@ export class ShardSet {
     return Number.parseInt(id.slice(-ID_DIGITS), 16) % this.names.length;
   }
 
-  /** The shard that has the job with this identity, or its forwarding record. */
+  /**
+   * Returns the home shard of an identity. That shard stores either the job with the identity, or a forwarding record
+   * that names the job's shard.
+   */
   homeOf(identity: Identity): number {
     const value = identity.slice(identity.indexOf(' ') + 1);
     return identity.startsWith('id ') ? this.ofId(value) : this.ofKey(value);
@@ -46,7 +52,10 @@ export class ShardSet {
     return allOf(this.names.map(send));
   }
 
-  /** Sends each shard its items, in their order. `shards` has the shard of each item. */
+  /**
+   * Groups `items` by shard, keeping their order, and calls `send` for all groups concurrently. `shards[i]` is the
+   * shard of `items[i]`.
+   */
   toEach<Item, T>(
     items: readonly Item[],
     shards: readonly number[],

@@ -32,7 +32,10 @@ export function shardNamed(name: string): Shard | undefined {
 /** What makes two jobs the same: a chosen id, or a dedupe key. */
 export type Identity = `id ${string}` | `dedupe ${string}`;
 
-/** A forwarding record: the job with an identity is in another shard than the identity's home. */
+/**
+ * A forwarding record. It is stored in the home shard of `identity`, and says which other shard has the job with that
+ * identity.
+ */
 export interface Forward {
   readonly identity: Identity;
   /** The index of the job's shard. */
@@ -40,16 +43,25 @@ export interface Forward {
 }
 
 export interface StoredForward extends Forward {
-  /** Changes with every write. Undefined if there is no record, because the job is in the home shard. */
+  /**
+   * Identifies the stored state of the record, and changes with every write. Undefined if the job is in its home shard,
+   * so that no record is stored.
+   */
   readonly version?: string | undefined;
-  /** True while the sender may still be storing the job. It becomes false with `confirm`, or after a few seconds. */
+  /**
+   * True while the process that wrote the record may still be storing the job. It becomes false when that process calls
+   * `confirm`, or after a few seconds.
+   */
   readonly isPending?: boolean | undefined;
 }
 
 export interface ForwardWrite extends Forward {
-  /** Identifies the sender. A `reserve` and its `confirm` have the same token. */
+  /** Identifies the `add` call that writes the record. That call passes the same token to `reserve` and `confirm`. */
   readonly token: string;
-  /** The version of a record that is out of date. */
+  /**
+   * If the identity's existing record has this `version`, `reserve` deletes it first. Set it once that record's job is
+   * known to be gone.
+   */
   readonly replaces?: string | undefined;
 }
 
@@ -60,7 +72,10 @@ export interface FinishedPosition {
   readonly seq: number;
 }
 
-/** A backend's operations on shards. In each method, `home` and `shard` are the name of a shard. */
+/**
+ * A backend's operations on shards. The parameters `home` and `shard` are shard names, as {@link shardName} returns
+ * them.
+ */
 export interface ShardStore {
   /** The underlying queue store. It also accepts the names from {@link shardName} as queue names. */
   readonly queues: QueueStore;
@@ -80,12 +95,16 @@ export interface ShardStore {
    * jobs.
    */
   isForwarded(error: unknown): boolean;
-  /** Like `queues.add`, with the same result, but stores no new job. Duplicates are still compared and debounced. */
+  /**
+   * Returns what `queues.add` would return for `jobs`, but stores no new job. Duplicates are handled as in `add`: their
+   * fingerprints are compared, and a debounced duplicate updates the existing job.
+   */
   probe(shard: string, jobs: readonly NewQueueJob[]): Promise<readonly (string | undefined)[]>;
   /**
-   * Reserves identities, by storing pending forwarding records. For each write, it returns undefined on success, or
-   * where the job is if the identity already belongs to another shard. A write whose `shard` is the home itself stores
-   * no record, and only deletes the one that it `replaces`.
+   * Reserves identities, by storing pending forwarding records in the shard `home`. For each write, it returns
+   * undefined on success. If the identity already belongs to a shard other than the write's `shard`, it returns that
+   * location instead. A write whose `shard` is the home shard stores no record, and only deletes the record named by
+   * `replaces`.
    */
   reserve(home: string, writes: readonly ForwardWrite[]): Promise<readonly (StoredForward | undefined)[]>;
   /**
@@ -93,14 +112,20 @@ export interface ShardStore {
    * false if the identity now belongs to another shard.
    */
   confirm(home: string, writes: readonly ForwardWrite[]): Promise<readonly boolean[]>;
-  /** Returns the shard of each job, or undefined if neither the job nor a record is there. */
+  /**
+   * Returns the index of the shard that has each job, or undefined if `home` has neither the job nor a forwarding
+   * record for it.
+   */
   locate(home: string, ids: readonly string[]): Promise<readonly (number | undefined)[]>;
   /**
-   * Returns one page of forwarding records to check for deleted jobs. With `due`, the older a record is, the less often
-   * it is returned.
+   * Returns one page of forwarding records, so that the caller can check whether their jobs still exist. With `due`, it
+   * returns only records whose next check is due. The older a record is, the less often it is due.
    */
   forwardsToCheck(home: string, which: 'due' | 'all'): Promise<readonly StoredForward[]>;
-  /** Like `queues.list`, for the jobs that follow a position in the order of `range`. */
+  /**
+   * Lists a shard's finished jobs like `queues.list`, but starts after the position `last` instead of a cursor. Each
+   * job is returned with its position.
+   */
   listFinished(
     shard: string,
     state: FinishedJobState,

@@ -10,13 +10,16 @@ import { listFinished, listUnfinished } from './listing.ts';
 import { type ShardSet, sumOf } from './shard-set.ts';
 
 /**
- * The members of the port that are not routed to shards. Wake-ups, for example, carry the name of the whole queue. The
- * `Transactional` ones are not needed, because a backend with shards has no transactions.
+ * `Unrouted` and `Transactional` name the members of `QueueStore` that `ShardedQueue` omits. The `Unrouted` ones work
+ * without knowing a job's shard: wake-ups, for example, carry the name of the whole queue. The `Transactional` ones
+ * need transactions, which no backend with shards has.
  */
 type Unrouted = 'names' | 'wakeups' | 'endings' | 'outputs' | 'announceReply' | 'declareShards' | 'claimWaiter';
 type Transactional = 'completeWithin' | 'pin' | 'appendWithin' | 'payloadWithin' | 'jobsOfKey' | 'idsWithPrefix';
 
-/** The requests of the port that concern one queue, without their first parameter. */
+/**
+ * The `QueueStore` methods that are routed to shards. They are bound to one queue, so they lack the `queue` parameter.
+ */
 export type ShardedQueue = {
   readonly [Method in keyof Omit<QueueStore, Unrouted | Transactional>]: QueueStore[Method] extends (
     queue: string,
@@ -63,8 +66,8 @@ export function shardedQueue(shards: ShardSet): ShardedQueue {
     },
     async purge(state, limit) {
       const count = await inTurn(shards, limit, (name, left) => queues.purge(name, state, left));
-      // Purging expired jobs also deletes unused forwarding records, because no worker may be left to do that.
-      // Returning `limit` tells the caller that more may remain.
+      // Once all expired jobs are purged, unused forwarding records are deleted too. Workers normally do that, but the
+      // queue may have none left. If more records may remain, `limit` is returned, so that the caller purges again.
       if (state !== 'expired' || count === limit) return count;
       return (await deleteUnusedForwards(shards, 'all')) >= MAINTAIN_MAX ? limit : count;
     },
@@ -101,7 +104,10 @@ export function shardedQueue(shards: ShardSet): ShardedQueue {
   };
 }
 
-/** Maintains all shards. The limit for each state is divided among them in proportion to their jobs in that state. */
+/**
+ * Maintains all shards, deletes unused forwarding records, and returns whether work remains. Each count limit of
+ * `retention`, such as `keepMax`, is divided among the shards in proportion to their jobs in the limited state.
+ */
 async function maintain(shards: ShardSet, retention: QueueRetention): Promise<boolean> {
   const { queues } = shards.store;
   const { keepMax, keepCancelledMax = keepMax, keepDeadMax } = retention;
@@ -122,7 +128,7 @@ async function maintain(shards: ShardSet, retention: QueueRetention): Promise<bo
   return (await deleteUnusedForwards(shards, 'due')) >= MAINTAIN_MAX || haveMore.includes(true);
 }
 
-/** Changes up to `limit` jobs, in one shard after another. */
+/** Calls `change` for one shard after another, until it has changed `limit` jobs in total. Returns that total. */
 async function inTurn(
   shards: ShardSet,
   limit: number,
@@ -142,7 +148,10 @@ function totalOf(counts: readonly QueueCounts[], limit: number): QueueCounts {
   return { ...Object.fromEntries(totals), isPaused: counts.some(({ isPaused }) => isPaused) };
 }
 
-/** Sends each read to its shard, and merges the results. The page ends with the first read that is incomplete. */
+/**
+ * Reads journal, inbox or output records from several shards, and merges them into one page. `targets[i]` is the shard
+ * of `reads[i]`. If a shard returns only part of a read, the records of all later reads are dropped.
+ */
 async function load(shards: ShardSet, reads: readonly JournalRead[], targets: readonly number[]): Promise<JournalPage> {
   const results = await shards.map(reads, targets, async (name, own) => {
     const { records, complete } = await shards.store.queues.load(name, own);

@@ -22,7 +22,10 @@ import { CONFLICTS_MAX, contended, type JobTable } from './job-table.ts';
 import { bundleWrites, jobWrites } from './job-writes.ts';
 import { BACKLOG, dedupeKey, ifShort, positionOf } from './layout.ts';
 
-/** The time that a process has to finish its batch. After that, `maintain` treats the batch as abandoned. */
+/**
+ * How long a process may take to store a batch, which is an `add` that needs several requests. After that, `maintain`
+ * treats the batch as abandoned.
+ */
 const BATCH_MS = 10_000;
 /**
  * The longest payload of a bundled job. All payloads of a bundle must fit into one request, and bundling jobs with
@@ -54,7 +57,10 @@ interface Batch {
   readonly isCommitted: boolean;
 }
 
-/** Maps the id of each duplicate to that of the existing job. A named job that has been inserted maps to itself. */
+/**
+ * Maps the id of each duplicate job to the id of the existing job with its dedupe key. A job with a chosen id maps to
+ * itself if this call has inserted it.
+ */
 type Twins = Map<string, string>;
 
 /**
@@ -84,8 +90,8 @@ export async function addJobs(table: JobTable, specs: readonly NewQueueJob[], ba
     table.load(idsToAdmit(specs)),
     specs.length === 1 ? readCandidates(table) : [],
   ]);
-  // `admit` refuses to replace a cancelled job that is still running. But a retried call must finish its `earlier`
-  // batch even if one of its jobs has been cancelled since, so it hides those jobs from `admit`.
+  // `earlier` is the batch of a previous attempt of this call, which this retry must finish. `admit` would throw if one
+  // of the batch's jobs has started and been cancelled since then. So on a retry, such jobs are not passed to `admit`.
   const existing = former.map(({ job }) => job).filter((job) => earlier === undefined || !isStopping(job));
   const replaced = new Set(admit(specs, existing));
   if (earlier === undefined && backlog.count + specs.length > backlogMax)
@@ -102,17 +108,19 @@ export async function addJobs(table: JobTable, specs: readonly NewQueueJob[], ba
     replaces: spec.replaces,
     waitMaxMs: spec.waitMaxMs,
   }));
-  // Of the waiting claims, the one that has waited longest gets the job, so that jobs are spread over the workers.
+  // `candidates` are the waiting claims of idle workers, newest first. The oldest one that can take the job gets it, so
+  // that jobs are spread over the workers.
   const candidate = candidates.findLast((each) => canTake(each, additions[0]!.job));
   if (candidate !== undefined && (await insertFor(table, candidate, additions[0]!))) return [specs[0]!.id];
   const insertions = bundledInsertions(table, additions);
   const twins: Twins = new Map();
-  // Replacing the twin of a debounced job takes a second request. So several jobs that include a debounce are added as
-  // a batch, to keep the call all or none.
+  // A debounced job (`replaces`) may update an existing job, which takes a second request. So if one of several jobs is
+  // debounced, they are stored with `addBatch`, which adds all or none even across requests.
   if (specs.length === 1 || (requestsOf(insertions).length === 1 && !specs.some(({ replaces }) => replaces)))
     await insert(table, insertions, twins);
   else {
-    // A chunk stores a full record for each job. So the chunks are sized as if no jobs were bundled.
+    // Splits the jobs into chunks of one request each. The sizes are computed without bundles, because a chunk stores a
+    // full record for each job.
     const requests = requestsOf(additions.map((addition) => insertion(table, addition)));
     const chunks = requests.map(({ length }) => additions.splice(0, length));
     await addBatch(table, batchId, { revision, until: now + BATCH_MS, isCommitted: false }, chunks, twins);
@@ -157,8 +165,8 @@ async function insertFor(table: JobTable, candidate: Candidate, { job, data }: A
 }
 
 /**
- * Returns the change that stores a job unless its id exists. If its dedupe key is taken, the change reads the id of the
- * twin instead.
+ * Returns the change that stores a job unless its id exists. If another job has the same dedupe key, the change stores
+ * nothing and reads that job's id instead.
  */
 function insertion({ directory }: JobTable, addition: Addition): Insertion {
   const { job, data } = addition;
@@ -238,7 +246,8 @@ async function insert(
       { wakes: true, also: ({ id }) => [directory.put(`data/${id}`, replacing.get(id)!.data)] },
     );
     for (const { id } of replaced) replacing.delete(id);
-    // The twins that could not be replaced have started meanwhile, so their duplicates are inserted as new jobs.
+    // The entries left in `replacing` were to update existing jobs that have started meanwhile. They no longer count as
+    // duplicates, and the next iteration inserts them as new jobs.
     for (const { job } of replacing.values()) twins.delete(job.id);
     left = [...unbundled, ...replacing.values()].map((addition) => insertion(table, addition));
   }

@@ -35,8 +35,8 @@ const PREFIXES: ReadonlySet<string> = new Set([READY, stagePrefix('running'), st
 const OWN_FIELDS: ReadonlySet<string> = new Set<keyof Job>(['id', 'seq', 'place', 'size', 'resultSize']);
 
 /**
- * The optional fields of a job, which JSON omits. `bundleIn` sets them to undefined in advance, because a spread that
- * adds a property is several times slower than one that replaces it.
+ * Optional fields of a job, set to undefined. `bundleIn` adds them to the jobs that it parses, for speed: later
+ * transitions copy a job with a spread, which is several times slower if it adds a property than if it replaces one.
  */
 const UNSET = {
   resultSize: undefined,
@@ -71,7 +71,7 @@ export interface IndexPage extends Page {
   readonly entries: readonly IndexEntry[];
 }
 
-/** The id of a bundle is that of its first job. */
+/** Returns the key of a bundle's record. `id` is the bundle's id, which is the id of its first job. */
 export const bundleKey = (id: string): string => `bundle/${id}`;
 export const bundleIndexKey = (jobs: readonly Job[]): string => BUNDLED + stageKey(jobs[0]!);
 
@@ -79,8 +79,8 @@ export const bundleIndexKey = (jobs: readonly Job[]): string => BUNDLED + stageK
 export const isBundleId = (value: string): boolean => value.length === ID_LENGTH;
 
 /**
- * Assigns the positions of a bundle's jobs. Each is the first job's position and id, followed by an index. The common
- * prefix keeps any job of a concurrent `add` from sorting between them.
+ * Assigns the sort positions of a bundle's jobs. Each consists of the first job's position, the first job's id, and the
+ * job's index in the bundle. Because they share this prefix, no job of a concurrent `add` can sort between them.
  */
 export function positioned(jobs: readonly Job[]): Job[] {
   const base = jobs[0]!.seq + jobs[0]!.id;
@@ -165,8 +165,8 @@ export async function scanIndex(directory: Directory, prefix: string, options: S
     directory.scan(BUNDLED + prefix, ofBundles),
   ]);
   const { revision } = single;
-  // Both scans must see the same revision. If a bundle were split between them, its jobs would appear twice or not at
-  // all.
+  // If the two scans above saw different revisions, the bundles are read again at the revision of `single`. Otherwise
+  // the jobs of a bundle that was split between the scans would appear twice or not at all.
   if (options.revision === undefined && bundles.revision !== revision)
     bundles = await directory.scan(BUNDLED + prefix, { ...ofBundles, revision });
   if (bundles.count === 0) return single;

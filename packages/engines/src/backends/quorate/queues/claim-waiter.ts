@@ -23,7 +23,7 @@ interface Wait extends ClaimWait {
   readonly request: QueueClaimRequest;
   readonly key: string;
   readonly wake: number;
-  /** Aborts when the claim need not be renewed any more. */
+  /** Aborted to stop renewing the waiting claim, when the wait has ended or the watch has closed. */
   readonly over: AbortController;
   end(claims: Claim[]): void;
 }
@@ -34,7 +34,10 @@ export class QuorateClaimWaiter implements ClaimWaiter {
   /** The latest revision of the key `wake` that was reported to the worker. Undefined while the watch is not open. */
   #wake: number | undefined;
   #wait: Wait | undefined;
-  /** The key of a waiting claim that a wake-up has ended. The write that stores the next waiting claim deletes it. */
+  /**
+   * The key of a waiting claim that a wake-up has ended, but that is still stored in the cluster. It is deleted in the
+   * request that stores the next waiting claim.
+   */
   #leftKey: string | undefined;
   #retryAt = Number.NEGATIVE_INFINITY;
 
@@ -45,8 +48,8 @@ export class QuorateClaimWaiter implements ClaimWaiter {
       this.#wake = revision;
       if (this.#wait === undefined) return listener.onWakeup();
       this.#leftKey = this.#wait.key;
-      // Ending the waiting claim with no jobs frees its slots and wakes the worker, so `listener.onWakeup()` is
-      // unnecessary.
+      // Ending the waiting claim without jobs makes the worker look for jobs itself, so `listener.onWakeup()` is
+      // unnecessary here.
       this.#wait.end([]);
     };
     void followWakeups(env, { ...listener, open: () => this.#watch(listener.signal), onWakeup });
@@ -106,8 +109,8 @@ export class QuorateClaimWaiter implements ClaimWaiter {
   }
 
   /**
-   * Stores the waiting claim, and renews it until it should stop waiting. Then deletes it, unless a handover or a
-   * wake-up has already ended it.
+   * Stores a waiting claim in the cluster, and renews it until the wait is aborted or a renewal fails or finds
+   * claimable jobs. It then deletes the claim and ends the wait, unless a handover or a wake-up has already ended it.
    */
   async #stay(wait: Wait): Promise<void> {
     const { request, key, signal, over } = wait;
@@ -136,8 +139,8 @@ export class QuorateClaimWaiter implements ClaimWaiter {
   }
 
   /**
-   * Renews the waiting claim, and returns whether it should keep waiting. It also looks for claimable jobs, because a
-   * worker that expects to claim a job itself writes no wake-up for that job.
+   * Renews a waiting claim. Returns false if the claim is no longer stored, or if a job is claimable. It must look for
+   * such jobs, because a worker that makes a job claimable writes no wake-up if it expects to claim the job itself.
    */
   async #renew(wait: Wait): Promise<boolean> {
     const table = this.#table;

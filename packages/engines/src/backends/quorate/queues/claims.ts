@@ -100,8 +100,9 @@ export async function reclaim(table: JobTable, { claimId, ttlMs }: QueueClaimReq
 }
 
 /**
- * Returns how many jobs may be claimed without exceeding `runningMax`, and the epoch that the claim must check. The
- * running jobs are counted after the epoch is read, so the count is not too low while the epoch is unchanged.
+ * Returns as `room` how many jobs may be claimed without exceeding `runningMax`. Every claim with a `runningMax` writes
+ * the key `claims`, whose revision is read before the running jobs are counted and returned as `epoch`. The caller must
+ * claim only if that revision is unchanged, which proves that the count is not too low.
  */
 async function roomFor(
   table: JobTable,
@@ -121,8 +122,8 @@ async function claimNext(table: JobTable, claim: QueueClaimRequest): Promise<Cla
     const spans = versionSpans(claim.versions);
     const [suspects, ready] = await Promise.all([
       claim.acceptsSuspect ? scanClaimable(table, 'suspect', spans, 1) : undefined,
-      // A claim with `runningMax` makes no reservation. Only one of several concurrent claims can succeed then, and
-      // that one should get the first jobs.
+      // With `runningMax`, `epoch` is set and no claim id is passed, so `chooseReady` ignores reservations. Only one of
+      // several concurrent claims can succeed then, and it should get the first ready jobs.
       chooseReady(table, spans, limit, epoch === undefined ? claim.claimId : undefined),
     ]);
     if (ready === undefined) return [];
@@ -132,8 +133,8 @@ async function claimNext(table: JobTable, claim: QueueClaimRequest): Promise<Cla
     ];
     if (ids.length === 0) return [];
     const copies = new Map<string, CopiedJob>();
-    // Copies are not used with `runningMax`. An outdated copy would need a second write, which would fail because the
-    // first write has advanced the epoch.
+    // An index entry can hold a copy of its job, which saves reading the job. Copies are ignored if `epoch` is set: an
+    // outdated copy needs a second write, which would fail because the first write has advanced the epoch.
     for (const copy of epoch === undefined ? ready.entries.map(copiedIn) : []) if (copy) copies.set(copy.job.id, copy);
     const chosen = { ...ready, ids: ids.slice(0, limit), suspect, copies, epoch };
     const claims = await claimChosen(table, claim, chosen);
@@ -145,7 +146,9 @@ async function claimNext(table: JobTable, claim: QueueClaimRequest): Promise<Cla
 interface Chosen extends Pick<Choice, 'revision' | 'release'>, Pick<UpdateOptions, 'epoch'> {
   /** The ids of the jobs, in the order in which they should start. */
   readonly ids: readonly string[];
-  /** The id of the only chosen job that may be a suspect. */
+  /**
+   * The id of the job that was chosen from the stage `suspect`, if any. All other jobs must be in the stage `ready`.
+   */
   readonly suspect: string | undefined;
   readonly copies: ReadonlyMap<string, CopiedJob>;
 }
@@ -161,8 +164,8 @@ async function claimChosen(table: JobTable, claim: QueueClaimRequest, chosen: Ch
   for (const stored of won) table.running.add(stored);
   const waits = new Map(jobs.map(({ job }) => [job.id, table.now - job.due]));
   const claims = won.map(({ job }): Claim => ({ job, data: copies.get(job.id)?.data, waitedMs: waits.get(job.id) }));
-  // A job with an outdated copy may still be ready, and every later claim that uses the copy would fail too. So these
-  // jobs are tried again with their real records.
+  // A job that was taken from the copy in its index entry may have lost only because that copy is outdated. Every later
+  // claim would fail in the same way, so these jobs are read from their records and tried again.
   const again = lost.filter((id) => copies.has(id));
   if (again.length === 0) return claims;
   claims.push(...(await claimChosen(table, claim, { ...chosen, ids: again, copies: new Map(), release: [] })));
@@ -201,7 +204,8 @@ export async function withPayloads(
   ]);
   return claims.flatMap(({ job: { id, options, key, attempt, crashes }, waitedMs }, index) => {
     const data = payloads[index];
-    // This process has been paused for so long that the job has run elsewhere and been deleted.
+    // The payload is missing only if this process has stalled for so long that the job has run elsewhere and been
+    // deleted.
     if (data === undefined) return [];
     const job = { id, data, options, key, attempt, crashes, waitedMs, ...(lists && { lists: lists[index] }) };
     table.running.values.claimed(job, request!.claimId);

@@ -14,7 +14,7 @@ import type { IndexEntry } from './bundles.ts';
 import { idIn, placeIn } from './layout.ts';
 import type { StoredJob } from './stored-job.ts';
 
-/** A job gets a copy only if its payload and options together have at most this many characters. */
+/** A job is copied into its index entry only if its payload and options together have at most this many characters. */
 const COPIED_LENGTH_MAX = 256;
 
 type Copy = readonly [
@@ -34,7 +34,10 @@ export interface CopiedJob extends StoredJob {
 
 export const isSmall = ({ size, options }: Job): boolean => size + (options?.length ?? 0) <= COPIED_LENGTH_MAX;
 
-/** Returns the value for the index entry of a job that has just been created, or undefined if it gets no copy. */
+/**
+ * Encodes a copy of a new job, including its payload `data`, as the value of its index entry. Returns undefined unless
+ * the job is small, is ready without a delay, and has no dedupe key.
+ */
 export function copyOf(job: Job, data: string): string | undefined {
   const { added, priority, options, named, version, terms, fingerprint } = job;
   const isPlain = job.stage === 'ready' && job.due === added && job.limit === 1 && job.dedupe === undefined;
@@ -44,7 +47,10 @@ export function copyOf(job: Job, data: string): string | undefined {
   return taggedJson(copy);
 }
 
-/** Returns the job as it was when its entry was written, or undefined if the entry has no copy. */
+/**
+ * Decodes the copy of a job from its `ready` index entry. The job may have changed since the copy was written. Returns
+ * undefined if the entry has no copy and is not part of a bundle.
+ */
 export function copiedIn({ key, value, revision, bundled }: IndexEntry): CopiedJob | undefined {
   if (value === '') return bundled;
   const [added, priority, data, options, named, version, terms, fingerprint] = parseTagged(value) as Copy;

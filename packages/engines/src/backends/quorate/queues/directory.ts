@@ -2,18 +2,18 @@
 import { endOf } from '../../keyspace/keyspace.ts';
 import { asked, bytes, type Compare, type Operation, type QuorateClient, type Reply, text } from '../client.ts';
 
-/** A request has at most 1.5 MiB, and this limit leaves room for the encoding. */
+/** The most bytes of changes in one request. The cluster accepts 1.5 MiB, and the rest is left for the encoding. */
 const REQUEST_MAX_BYTES = 1_400_000;
 const OVERHEAD_BYTES = 16;
 /**
- * The most changes in one group. A transaction has at most 128 operations, counted together with those of a transaction
- * nested in it. So a request nests its changes in several groups.
+ * The most changes that `commit` puts into one nested transaction, called a group. The cluster allows a transaction 128
+ * operations, counted together with those of a transaction nested in it. So a large request needs several groups.
  */
 const GROUP_MAX = 50;
 const CHANGES_MAX = 500;
 /**
- * A request has at most 16,384 comparisons and operations. This limit on its changes leaves room for its guard and its
- * other writes.
+ * The most comparisons and operations that the changes of one request may have. The cluster accepts 16,384, and the
+ * rest is left for the `guard` and `also` arguments of `commit`.
  */
 const OPERATIONS_MAX = 16_000;
 
@@ -140,10 +140,11 @@ export class Directory {
   }
 
   /**
-   * Sends one atomic request. Returns undefined if the guard did not hold.
+   * Sends one atomic request. If a comparison in `guard` fails, it writes nothing and returns undefined.
    *
-   * @param changes One element of {@link inRequests}.
-   * @param also Further operations, which depend only on the guard.
+   * @param changes Nested transactions, each with its own conditions. They must fit into one request: see
+   * {@link inRequests}.
+   * @param also Further operations, which are applied whenever `guard` succeeds.
    */
   async commit(
     guard: readonly Compare[],
@@ -156,7 +157,7 @@ export class Directory {
     return succeeded ? { revision, replies: responses.flatMap((group: Reply) => group.responses ?? []) } : undefined;
   }
 
-  /** Yields for each change of a key after `revision`, until the watch ends. */
+  /** Watches the keys that start with `key`, and yields once for each batch of changes after `revision`. */
   async *changes(key: string, revision: number, signal: AbortSignal): AsyncGenerator<void, void> {
     for await (const _ of this.values(key, revision, signal)) yield;
   }
@@ -166,7 +167,10 @@ export class Directory {
     for await (const entries of this.entries(key, revision, signal)) yield entries.map(({ value }) => value);
   }
 
-  /** Like `values`, with the keys and their revisions. A deletion has the revision 0. */
+  /**
+   * Watches the keys that start with `prefix`, and yields their changes after `revision` in batches. The entry of a
+   * deleted key has the revision 0.
+   */
   async *entries(prefix: string, revision: number, signal: AbortSignal): AsyncGenerator<Entry[], void> {
     const batches = this.#client.watch({ prefix: this.#prefix + prefix }, { fromRevision: revision + 1, signal });
     for await (const { events } of batches)

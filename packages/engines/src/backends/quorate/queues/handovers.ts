@@ -25,7 +25,10 @@ const WAITING = 'waiting/';
 
 /** A producer reads at most this many of the most recent waiting claims, and chooses one of them. */
 const CANDIDATES_MAX = 8;
-/** A producer hands a worker no job if the producer's clock is behind the worker's by more than this. */
+/**
+ * The tolerated clock skew. A producer ignores a waiting claim that, by the producer's clock, was written more than
+ * this far in the future.
+ */
 const SKEW_MAX_MS = 1000;
 /** Maintenance deletes a waiting claim that has been expired for this long. */
 const ABANDONED_MS = 10_000;
@@ -52,7 +55,8 @@ export interface Handover {
   /** The payload of a new job. */
   readonly data?: string | undefined;
   /**
-   * Set if a message has woken a suspended run: the revision of the job's record before the handover, and the message.
+   * `previous` is set if an inbox message has woken a suspended workflow run. It is the revision of the job's record
+   * before the handover. `message` is that message, unless it is too long to include.
    */
   readonly previous?: number | undefined;
   readonly message?: string | undefined;
@@ -60,7 +64,10 @@ export interface Handover {
 
 export const waitingKey = (now: number, claimId: string): string => WAITING + timeKey(now) + claimId;
 
-/** Returns the claims that may be able to take a job, the most recent first. */
+/**
+ * Reads the waiting claims of idle workers, the most recent first. It omits those that have expired, or that have
+ * missed a wake-up which another of them has seen.
+ */
 export async function readCandidates(table: JobTable): Promise<Candidate[]> {
   const { entries } = await table.directory.scan(WAITING, { limit: CANDIDATES_MAX, isReversed: true });
   const all = entries.map(({ key, value }): Candidate => ({ ...parseTagged(value), key }));
@@ -112,7 +119,10 @@ export async function* wakeRevisions(
   }
 }
 
-/** Deletes abandoned waiting claims. Also deletes the latest handover, because it may hold a copy of a payload. */
+/**
+ * Deletes waiting claims that expired long ago. Also deletes the key that holds the latest handover, so that the
+ * payload in it does not outlive its job.
+ */
 export async function sweepHandovers({ directory, now }: JobTable): Promise<void> {
   const [waiting, handed] = await Promise.all([
     directory.scan(WAITING, { limit: SWEPT_MAX, to: timeKey(now - ABANDONED_MS) }),

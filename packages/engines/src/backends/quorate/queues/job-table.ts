@@ -32,8 +32,8 @@ export interface UpdateOptions {
   /** Whether idle workers should look for jobs afterwards. */
   readonly wakes: boolean;
   /**
-   * Set if the change moves no job to the back of a list. No new position is needed then, which saves reading the
-   * cluster's revision.
+   * Set it if the transition does not use `at.position`, because it moves no job behind others. `update` then skips
+   * reading the cluster's revision, from which new positions are computed.
    */
   readonly keepsOrder?: boolean;
   /** Further writes that belong to the change of a job. */
@@ -42,11 +42,11 @@ export interface UpdateOptions {
   readonly onWritten?: (stored: StoredJob) => void;
   /** Further writes that are sent only once, with the last request if the update needs several. */
   readonly last?: readonly Operation[];
-  /** Further conditions for the change of each job. That the job is unchanged since it was read is always checked. */
+  /** Further conditions for the change of each job, in addition to the job being unchanged since it was read. */
   readonly onlyIf?: readonly Compare[];
   /**
-   * A key that must still be at this revision, and that the update also writes. So of several concurrent updates that
-   * have read the same revision, only one succeeds.
+   * If set, the update succeeds only if `key` is still at `revision`, and it also writes `key`. So of several
+   * concurrent updates that have read the same revision, only one succeeds.
    */
   readonly epoch?: { readonly key: string; readonly revision: number } | undefined;
 }
@@ -88,12 +88,13 @@ export class JobTable {
   }
 
   /**
-   * Reads the jobs that exist, in order.
+   * Reads jobs in the order of `ids`, omitting those that do not exist. Each job comes with `at`, the time and the new
+   * sort position to use when changing it.
    *
    * @param known Returns a record to use instead of reading it. If that record is outdated, a later compare-and-set of
    * the job fails.
-   * @param latest The cluster's revision, if the caller has just read it. New positions are computed from it. Pass 0 if
-   * no new positions are needed.
+   * @param latest The cluster's revision, if the caller has just read it. The sort positions are computed from it. Pass
+   * 0 if they will not be used.
    */
   async load(ids: readonly string[], known?: KnownJobs, latest?: number): Promise<LoadedJob[]> {
     if (ids.length === 0) return [];
@@ -136,7 +137,7 @@ export class JobTable {
         const bundle = bundleIn(entry.value);
         for (const job of bundle.jobs) found.set(job.id, { job, revision: entry.revision, bundle });
       } else if (!isRepeat) {
-        // A bundle has been split or deleted between the two reads, so its jobs are read again.
+        // The bundle has been split or deleted since the `job/<id>` keys were read above, so its jobs are read again.
         for (const stored of (await this.#read(wanted, true)).values()) found.set(stored.job.id, stored);
       }
     };
@@ -217,7 +218,8 @@ export class JobTable {
   async delete(stages: readonly JobStage[], ids: readonly string[], condition?: JobCondition): Promise<number> {
     let deleted = 0;
     let left = ids;
-    // The deletion of an unchanged job fails if another call has split its bundle, so failed deletions are retried.
+    // Failed deletions are retried, because even an unchanged job fails its compare-and-set if another call has split
+    // the job's bundle.
     for (let conflicts = 0; left.length > 0; conflicts++) {
       if (conflicts === CONFLICTS_MAX) throw contended();
       const jobs = (await this.load(left)).filter(

@@ -18,12 +18,12 @@ export interface Edit {
   readonly also: readonly Operation[];
 }
 
-/** One atomic change, with the edits and records that it stores if it succeeds. */
+/** One atomic write to the cluster (`change`), with a description of what it stores if it succeeds. */
 export interface Plan {
   readonly change: Change;
-  /** The edits that it applies. */
+  /** The edits that `change` applies. */
   readonly edits: readonly Edit[];
-  /** The records that it writes. */
+  /** The job records that `change` writes. If it splits a bundle, they include the jobs that have no edit. */
   readonly jobs: readonly Job[];
   /** Set if the jobs are still stored as a bundle after the change. */
   readonly bundle?: Bundle;
@@ -33,8 +33,9 @@ const hint = (directory: Directory, { id, key, priority }: Job, position: string
   directory.put(`hint/${rankKey(priority)}${position}${id}`, key!);
 
 /**
- * Returns the writes that change a job's record and index keys from `before` to `after`. They include a hint if the job
- * enters or leaves its key's line, changes while in the line, or frees a slot.
+ * Returns the writes that change a job's record and index keys from `before` to `after`. If the job waits for a slot of
+ * its key, or gives up its slot or its place in the key's line, they include a hint. The hint asks `maintain` to
+ * reassign the slots of that key.
  */
 export function jobWrites(
   directory: Directory,
@@ -93,7 +94,7 @@ function keeping(
   const writes = bundleWrites(directory, { jobs });
   const indexKey = bundleIndexKey(before.jobs);
   if (bundleIndexKey(jobs) !== indexKey) writes.push(directory.delete(indexKey));
-  // The further writes of each job get a nested transaction, because one transaction has at most 128 operations.
+  // Each job's `also` writes get a nested transaction of their own, because one transaction has at most 128 operations.
   for (const { also } of applied) if (also.length > 0) writes.push(change([], also));
   return { change: change(conditions, writes), edits: applied, jobs, bundle: { jobs } };
 }
@@ -116,8 +117,9 @@ function splitting(directory: Directory, before: Bundle, edits: BundleEdits, con
 }
 
 /**
- * Plans the writes for the edits. Omits a bundle's edits if they were read at different revisions or exceed one
- * request. The caller can reread those jobs and retry.
+ * Turns edits into atomic writes: one for each bundle, and one for each job outside a bundle. The edits of a bundle are
+ * left out if its jobs were read at different revisions, or if the edits do not fit into one request. The caller can
+ * read those jobs again and retry.
  */
 export function planEdits(directory: Directory, edits: readonly Edit[], onlyIf: readonly Compare[] = []): Plan[] {
   const plans: Plan[] = [];

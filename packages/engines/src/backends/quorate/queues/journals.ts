@@ -27,8 +27,8 @@ import { jobWrites } from './job-writes.ts';
 import { ifShort, listsPrefix } from './layout.ts';
 
 /**
- * The number of records in the first scan of a list. This many always fit in a response. A scan can be limited only by
- * count, so later scans choose their limit from the record sizes seen so far.
+ * How many records the first scan of a journal, inbox or output reads. This many always fit into a response. The
+ * cluster cannot limit a scan by bytes, so later scans derive their count from the record sizes seen so far.
  */
 const FIRST_SCAN = 4;
 const SCANS_AT_ONCE = 16;
@@ -40,8 +40,9 @@ export const recordKey = (id: string, list: JournalRead['list'], position: numbe
   prefixOf(id, list) + positionKey(position);
 
 /**
- * Returns a lookup of the job records that this process has in memory, for writes that append at the end of a list. A
- * retried write changes nothing, so no compare-and-set would detect an outdated record. Its job is read instead.
+ * Returns a lookup of the job records that this process has cached. It finds a record only if the job's write appends
+ * exactly at the end of `list`. Any other write, such as a retry, stores nothing, so no compare-and-set would detect an
+ * outdated record. The caller reads such a job from the cluster instead.
  */
 function remembered(
   { running }: JobTable,
@@ -101,8 +102,9 @@ export const restarting = ({ directory }: JobTable, id: string, restart: JobRest
 ];
 
 /**
- * Reopens a job if its payload is still `before`. The payload is read after the job's record, and changes only together
- * with that record. So the compare-and-set of the record also proves that the payload is unchanged.
+ * Makes a finished job wait again with a new payload, if its current payload equals `reopening.before`. Returns whether
+ * it did. The payload is read after the job's record, and changes only together with that record. So the
+ * compare-and-set of the record also proves that the payload is unchanged.
  */
 export async function reopen(table: JobTable, reopening: JobReopening, condition?: JobCondition): Promise<boolean> {
   const { directory } = table;
@@ -143,8 +145,8 @@ export async function post(
   const [before] = jobs;
   const woken =
     candidates.length > 0 && before?.job.stage === 'delayed' ? transition(before.job, before.at) : undefined;
-  // Prefers the most recent waiting claim. It probably belongs to the worker that suspended the run, which may still
-  // have the run in memory.
+  // If the message has woken a suspended run, the run is handed to the most recent waiting claim that can take it. That
+  // claim probably belongs to the worker that suspended the run, which may still have the run in memory.
   const candidate = woken && candidates.find((each) => canTake(each, woken));
   if (candidate !== undefined) {
     const { job, revision, at } = before!;

@@ -19,8 +19,9 @@ const CURSOR = /^([0-2])\/([\da-f]+)$/;
 const PAGE = 1000;
 
 /**
- * The indexes by key that earlier releases did not write: of the delayed jobs of unordered keys, and of dead letters.
- * `indexEarlierJobs` fills each on first use, and then writes its `marker`.
+ * Two indexes that earlier releases did not write. They list, by job key, the delayed jobs of unordered keys and the
+ * dead letters. `indexEarlierJobs` fills each index on first use, and then writes the key `marker` to record that it is
+ * complete.
  */
 const LATE_INDEXES = {
   delayed: { marker: IDLE_INDEXED, keyOf: (job: Job) => isIdle(job) && idlePrefix(job.key!) + job.id },

@@ -43,17 +43,17 @@ export const ID_LENGTH = 24;
 export const POSITION_LENGTH = 18;
 
 /**
- * The longest payload or record that a handover includes, because every idle worker receives each handover. The worker
- * that gets the job reads a longer one itself.
+ * The longest payload or inbox message that is sent along when a job is handed to an idle worker. It is limited because
+ * all idle workers receive every handover. The worker that gets the job reads a longer value separately.
  */
 const HANDED_MAX_LENGTH = 2048;
 
 export const ifShort = (text: string): string | undefined => (text.length <= HANDED_MAX_LENGTH ? text : undefined);
 
 /**
- * Returns a position, which orders jobs. It uses no shared counter, because all writers would conflict on one.
- * `revision` comes from a read before the write. So the position is greater than those stored by any write that was
- * acknowledged before that read.
+ * Returns a job's sort position. `revision` is a cluster revision that the caller read before storing the job, and
+ * `index` orders the jobs of one request. The job therefore sorts after all jobs whose writes were acknowledged before
+ * that read. A shared counter would make all writers conflict.
  */
 export const positionOf = (revision: number, index: number): string => hex(revision, 14) + hex(index, 4);
 
@@ -82,8 +82,8 @@ export const TERMS = 'term/';
 
 export const linePrefix = (key: string): string => `line/${encodeURIComponent(key)}/`;
 /**
- * The prefix of a second index of an unordered key's line, by priority. In data from earlier releases, a job may lack
- * its entry, and an entry may outlive its job's place in the line.
+ * The prefix of an index that sorts the jobs waiting for a slot of `key` by priority. Only keys with several slots use
+ * it. Earlier releases did not maintain it, so a waiting job may lack its entry, and an entry may be stale.
  */
 export const rankPrefix = (key: string): string => `rank/${encodeURIComponent(key)}/`;
 export const slotPrefix = (key: string): string => `slot/${encodeURIComponent(key)}/`;

@@ -15,12 +15,15 @@ import { changeOf } from './job-writes.ts';
 import { idIn, indexOf, linePrefix, rankPrefix, slotPrefix, timeIn } from './layout.ts';
 import type { LoadedJob } from './stored-job.ts';
 
-/** The most hints that one `assignSlots` handles. Their deletions and one assignment per hint fit into one request. */
+/**
+ * The most hints (stored requests to reassign a key's slots) that one call of `assignSlots` handles. One request has
+ * room to delete this many hints and to assign one slot for each.
+ */
 const HINTS_MAX = 250;
 
 /**
- * Does a bounded amount of due work. Returns whether abandoned batches or old jobs may remain, which `dueInMs` does not
- * report.
+ * Does a bounded amount of the queue's maintenance. Returns true if abandoned batches or jobs past their retention may
+ * remain. The caller needs this result to call again, because `dueInMs` does not cover that work.
  */
 export async function maintain(table: JobTable, retention: QueueRetention): Promise<boolean> {
   const advance = async (): Promise<void> => {
@@ -53,9 +56,10 @@ export async function dueInMs(table: JobTable): Promise<number | undefined> {
 }
 
 /**
- * Assigns the free slots of the keys that have hints. The write succeeds only if the epoch is unchanged since before
- * the used slots were counted, so that count is never too low. If a job has changed since it was read, its assignment
- * fails, but that change has written another hint.
+ * Gives free slots to waiting jobs, for each job key that a `hint/` entry names. It reads the key `epoch` before it
+ * counts the used slots, and writes only if `epoch` is unchanged. Two processes therefore cannot assign the same slot.
+ * If a job has changed since it was read, its assignment fails, and the hint that this change has written causes a
+ * retry.
  */
 async function assignSlots(table: JobTable): Promise<void> {
   const { directory } = table;
@@ -67,8 +71,8 @@ async function assignSlots(table: JobTable): Promise<void> {
     const after = givenSlot(before.job, before.at);
     return after === undefined ? [] : changeOf(directory, { before, after, also: [] });
   });
-  // Only the first request is sent. The deletions of the hints come last, so the hints remain if some assignments do
-  // not fit.
+  // If the changes need several requests, only the first is sent. The deletions of the hints come last, so if some
+  // assignments do not fit, the hints remain for the next call.
   const [request] = inRequests([
     ...assignments,
     ...hints.entries.map(({ key }) => change([], [directory.delete(key)])),
@@ -102,8 +106,8 @@ async function nextInLine(table: JobTable, key: string): Promise<string[]> {
 }
 
 /**
- * Deletes the entries of `ranked` that no longer match their jobs. Earlier releases did not maintain that index.
- * Returns whether there were any.
+ * Deletes the entries of `ranked`, from a key's priority index, that match none of `jobs`. Returns whether there were
+ * any. Such stale entries exist because earlier releases did not maintain that index.
  */
 async function deleteStaleRanks(
   { directory }: JobTable,
@@ -134,6 +138,7 @@ async function deleteOld(table: JobTable, state: EndedJobState, retention: Queue
     wakes: false,
     also: (job) => table.valueDeletions(job),
   });
-  // A job whose deletion lost a conflict may still exist, because the other process may only have split its bundle.
+  // The jobs in `lost` may still need deleting: their compare-and-set also fails if another process has only split
+  // their bundle.
   return entries.length === MAINTAIN_MAX || lost.length > 0;
 }

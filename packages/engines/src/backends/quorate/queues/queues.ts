@@ -109,8 +109,8 @@ export class QuorateQueues implements QueueStore {
     // Completions make no job claimable, so the claim does not wait for them, unless it counts the running jobs.
     if (claim?.runningMax !== undefined || settlements.some(({ kind }) => kind !== 'complete')) await settling;
     const claiming = claim === undefined ? [] : claimJobs(table, claim);
-    // The next due time is read after the settlements, which can change it. It does not wait for the claim, which adds
-    // only its own expiry. That expiry is included below.
+    // The next due time is read after the settlements, which can change it, but concurrently with the claim. It may
+    // therefore miss the expiry of the newly claimed jobs, so the return statement also considers `claim.ttlMs`.
     const nextDue = settling.then(() => dueInMs(table));
     // Waits for both even if one fails. Otherwise the claim could still be in flight when the worker retries this call,
     // and the retry would miss the claimed jobs.
@@ -270,8 +270,9 @@ export class QuorateQueues implements QueueStore {
   }
 
   /**
-   * Watches the keys that start with `key`, and yields the jobs that their new values name. Yields undefined if a value
-   * is empty, which means that any job may have changed.
+   * Watches the keys that start with `key`. Their values announce changed jobs, as a list of ids or as one id with a
+   * result, and it yields those jobs. It yields undefined at the start and for an empty value, meaning that any job may
+   * have changed.
    */
   async *#watch(queue: string, key: string, signal: AbortSignal): AsyncGenerator<Ending[] | undefined, void> {
     const { directory } = this.#table(queue);

@@ -64,7 +64,11 @@ export async function waitingMs(table: JobTable): Promise<number> {
   return Math.max(0, table.now - since);
 }
 
-/** @param last The key of the previous page's last job. */
+/**
+ * Returns the scan bounds and direction for one page of finished jobs.
+ *
+ * @param last The index key of the previous page's last job, without the prefix of its stage.
+ */
 function finishedBounds(
   { sinceMs, untilMs, isEarliestFirst = false }: FinishRange,
   last: string | undefined,

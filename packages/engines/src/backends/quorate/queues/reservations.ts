@@ -17,11 +17,14 @@ import { stagePrefix, urgencyIn } from './layout.ts';
 
 const READY = stagePrefix('ready');
 /**
- * The prefix of the reservations. It is also a key, which every reservation compares and writes, so that only one of
- * several concurrent reservations succeeds.
+ * The prefix of the reservations' keys. The prefix itself is also a key, which a worker compares and writes whenever it
+ * stores a reservation. So only one of several concurrent reservations succeeds.
  */
 const RESERVED = 'reserved/';
-/** The fewest jobs that a claim reserves. For fewer, a conflict costs less than a reservation. */
+/**
+ * A claim reserves its jobs only if it has chosen at least this many. For fewer jobs, a conflict with another worker
+ * costs less than writing a reservation.
+ */
 const RESERVED_JOBS_MIN = 32;
 /** The most reservations that are read. Any others are ignored. */
 const RESERVATIONS_MAX = 64;
@@ -43,7 +46,10 @@ export interface Choice {
   readonly entries: readonly IndexEntry[];
   /** The cluster's revision when the index was read. */
   readonly revision: number;
-  /** The operations that the claim sends to delete its own reservation or outdated ones. */
+  /**
+   * Deletions to send with the write that claims the jobs. They remove this claim's reservation, or outdated
+   * reservations.
+   */
   readonly release: readonly Operation[];
 }
 
@@ -83,7 +89,8 @@ export async function scanClaimable(
 }
 
 /**
- * Returns up to `limit` jobs, and none only if no job is ready. Returns undefined if the queue is paused.
+ * Chooses up to `limit` ready jobs for a claim, preferring those that no other worker has reserved. If it chooses many,
+ * it reserves them. The choice is empty only if no job is ready. Returns undefined if the queue is paused.
  *
  * @param wanted The parts of the index with the versions that the worker can run.
  * @param claimId If undefined, the first ready jobs are chosen. No reservation is made, and existing ones are ignored.
@@ -125,8 +132,9 @@ export async function chooseReady(
 }
 
 /**
- * Returns the spans that other claims have reserved, in order, and the keys of the reservations to delete: outdated
- * ones, and this claim's earlier one.
+ * Parses the stored reservations. Returns the sorted index ranges that other claims have reserved as `spans`, and the
+ * revision of the key `RESERVED` as `epoch`. `outdated` has the keys to delete: those of reservations that are no
+ * longer valid, and `own`, this claim's key, if it exists.
  */
 function reservationsIn(
   entries: readonly Entry[],
@@ -142,7 +150,8 @@ function reservationsIn(
       continue;
     }
     const reservation = JSON.parse(value) as Reservation;
-    // The upper bound ignores a reservation from a clock that is far ahead, which would last too long.
+    // A reservation that ends too far in the future comes from a worker whose clock is ahead. It counts as outdated, or
+    // it would last too long.
     const isCurrent = reservation.until > now && reservation.until <= now + 2 * RESERVATION_MS;
     if (isCurrent && key !== own) spans.push(...reservation.spans);
     else outdated.push(key);
@@ -151,8 +160,8 @@ function reservationsIn(
 }
 
 /**
- * Reads up to `limit` wanted jobs outside the reserved parts. Returns them as one list per gap between the reserved
- * parts, omitting empty lists.
+ * Reads up to `limit` ready jobs that lie in the index ranges `wanted`, but outside the ranges `reserved`. Returns
+ * their entries as one list for each gap between the reserved ranges, omitting empty lists.
  */
 async function readAround(
   table: JobTable,

@@ -50,9 +50,10 @@ export class RunValues {
   }
 
   /**
-   * Returns the cached values if this process released the job at `revision`, so that nothing has changed since.
+   * Returns a run's cached payload and last journal record, if they are still current. They are if the job's record has
+   * not been written since this process released the job.
    *
-   * @param revision The revision of the job's record just before its handover.
+   * @param revision The revision of the job's record just before the job was handed back to this process.
    */
   recall(id: string, revision: number | undefined): Pick<Values, 'data' | 'lastRecord'> | undefined {
     const values = this.#runs.get(id);

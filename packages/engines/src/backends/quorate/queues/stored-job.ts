@@ -13,11 +13,11 @@ export interface Bundle {
 export interface StoredJob {
   readonly job: Job;
   readonly revision: number;
-  /** Set if the record and the revision are those of a bundle. */
+  /** Set if the job is stored in a bundle. `revision` is then the revision of the bundle's record. */
   readonly bundle?: Bundle | undefined;
 }
 
 export interface LoadedJob extends StoredJob {
-  /** The time and the new position to use when changing the job. */
+  /** The current time and a new sort position, to pass to a transition that changes the job. */
   readonly at: Moment;
 }

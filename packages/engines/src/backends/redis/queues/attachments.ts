@@ -7,7 +7,10 @@
 import { readFileSync } from 'node:fs';
 import { luaOf } from '../script.ts';
 
-/** The shortest text that is attached. For a shorter one, an argument of its own costs more than it saves. */
+/**
+ * Texts of at least this length are sent as separate arguments, outside a script's JSON input. For a shorter text, the
+ * extra argument costs more than escaping the text as JSON.
+ */
 const ATTACHED_MIN_LENGTH = 512;
 
 /**
@@ -27,7 +30,10 @@ export const ATTACHMENTS: string = luaOf(
   readFileSync(new URL('./lua/library/attachments.lua', import.meta.url), 'utf8'),
 );
 
-/** Parses the reply of a script, and puts its attachments in their places. */
+/**
+ * Parses the reply of a script. It is either JSON, or an array of JSON followed by attachments. In the JSON, each
+ * placeholder `{ attachment: n }` is replaced with element `n` of that array.
+ */
 export function parseReply<T>(reply: unknown): T {
   if (!Array.isArray(reply)) return JSON.parse(String(reply));
   return JSON.parse(String(reply[0]), (_, value) =>

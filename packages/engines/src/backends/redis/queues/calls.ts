@@ -12,7 +12,7 @@ export type Input = object | ((attach: Attach) => object);
 /** Runs a queue script and parses its reply. `queue` may be the name of a shard. */
 export type Call = <T>(script: Script, queue: string, input: Input) => Promise<T>;
 
-/** The channel of the wake-ups. */
+/** Returns the pub/sub channel that wakes idle workers. All queues with this prefix share it. */
 export const channelOf = (prefix: string): string => `{${prefix}}:queues`;
 
 /** Returns the name of the queue that a shard belongs to, or else `queue` itself. Wake-ups always carry this name. */

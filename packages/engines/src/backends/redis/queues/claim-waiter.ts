@@ -15,10 +15,14 @@ import { type Call, callOf } from './calls.ts';
 import { queueKey } from './layout.ts';
 import { END_WAIT, tokenKeys } from './wake-tokens.ts';
 
-/** The server's clock is read again after this time, because the two clocks drift apart. */
+/**
+ * How long a reading of the server's clock is used. It is then renewed, because the local clock drifts from the
+ * server's.
+ */
 const CLOCK_READING_MS = 60_000;
 /**
- * The pause before the connection is opened again. It grows long, because a proxy or an ACL may refuse every attempt.
+ * The delay before the dedicated connection is opened again after a failure. It doubles up to five minutes, because a
+ * proxy or an ACL may refuse every attempt.
  */
 const retryDelayMs = doubling(1000, 300_000);
 
@@ -39,7 +43,7 @@ export interface RedisWaiterOptions extends RedisAccess {
   readonly queue: string;
   readonly listener: WakeupListener;
   wakeups(): AsyncIterable<void>;
-  /** Sends the claim that follows a wait. */
+  /** Sends the claim script through `call`. It is pipelined after `BLPOP`, so Redis runs it when the wait ends. */
   exchange(call: Call, request: QueueClaimRequest): Promise<TimedExchange>;
 }
 
@@ -54,8 +58,8 @@ export class RedisClaimWaiter implements ClaimWaiter {
   #reading = { serverMs: 0, sentAt: 0 };
   #isWaiting = false;
   /**
-   * True until the pub/sub wake-up for the latest waiting claim arrives, which may be after the claim's jobs. That
-   * wake-up is not passed on to the worker.
+   * True while a pub/sub wake-up is expected for the jobs of the latest waiting claim. That wake-up can arrive after
+   * the claim has returned the jobs. It is redundant then, and is not passed on to the worker.
    */
   #expectsWakeup = false;
   #failures = 0;
@@ -64,7 +68,8 @@ export class RedisClaimWaiter implements ClaimWaiter {
   constructor(options: RedisWaiterOptions) {
     this.#options = options;
     const { env, listener, wakeups } = options;
-    // Each wake-up comes with a token for `BLPOP` (see `wake-tokens.ts`), so a worker with a waiting claim ignores it.
+    // A script that publishes a wake-up also pushes a token that unblocks `BLPOP` (see `wake-tokens.ts`). So the worker
+    // needs the pub/sub wake-up only if it has no waiting claim.
     const onWakeup = (): void => {
       if (!this.#isWaiting && !this.#expectsWakeup) listener.onWakeup();
       this.#expectsWakeup = false;
@@ -123,7 +128,8 @@ export class RedisClaimWaiter implements ClaimWaiter {
     let hasBlocked = true;
     const send = (): ReturnType<typeof exchange> => {
       if (sentAt - this.#reading.sentAt > CLOCK_READING_MS) this.#readClock(connection).catch(() => {});
-      // If the server refuses `BLPOP`, it still runs the claim, so the claim's response must not be lost.
+      // A failure of `BLPOP` is only noted, not thrown. The server still runs the claim that is pipelined after it, and
+      // the jobs in that claim's response must reach the worker.
       const popped = connection.pop(keys, seconds).catch(() => {
         hasBlocked = false;
       });

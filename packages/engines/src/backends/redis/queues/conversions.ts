@@ -55,7 +55,10 @@ export const storedOf = ({ now, found = [] }: Found): StoredQueueJob[] =>
     };
   });
 
-/** Makes the compiler report a new field of `NewQueueJob`, which `inputOfJob` must then handle. */
+/**
+ * `NewQueueJob`, with its fields listed so that adding one causes a compile error here. Handle the new field in
+ * `inputOfJob`, and then list it.
+ */
 type StoredJob = EveryField<
   NewQueueJob,
   | 'id'
@@ -133,7 +136,10 @@ export const inputOfRecords = (writes: readonly { readonly record: string }[], a
 
 const EMPTY_LISTS = listsOf({}, () => undefined);
 
-/** Reads the `jobs` and `waits` that `EXCHANGE` returns. */
+/**
+ * Decodes the claimed jobs in a reply of `EXCHANGE`. `entries` has three elements for each job: its id, its payload and
+ * its other fields. `waits` has pairs of an index into `entries` and the `waitedMs` of the jobs from that index on.
+ */
 export function claimedIn(entries: readonly unknown[], waits: readonly number[], hasLists: boolean): ClaimedQueueJob[] {
   const jobs: ClaimedQueueJob[] = [];
   for (let at = 0, next = 0; at < entries.length; at += 3) {

@@ -11,7 +11,10 @@ import type { Run } from '../client.ts';
 import { scriptOf } from '../script.ts';
 import { queueKeys } from './layout.ts';
 
-/** A name is registered again at this interval, in case the process that created the queue crashed before doing so. */
+/**
+ * A queue in use is added to the directory again at this interval, in case the process that created the queue crashed
+ * before registering it.
+ */
 const REFRESH_MS = 60_000;
 const REMEMBERED_MAX = 1000;
 
@@ -24,7 +27,9 @@ const UNREGISTER = scriptOf(
 const SCAN = scriptOf(`return cjson.encode(redis.call('hscan', KEYS[1], ARGV[1], 'count', 100))`);
 const EXISTS = scriptOf(`return redis.call('exists', KEYS[1])`);
 
-/** Describes what a directory lists. The default is queues, and streams use this class too. */
+/**
+ * The Redis keys of a directory. `QueueDirectory` lists queues by default, and streams pass their own keys to reuse it.
+ */
 interface Listed {
   /** The key of the directory's hash. */
   readonly key: string;
@@ -52,8 +57,9 @@ export class QueueDirectory {
   }
 
   /**
-   * Lists a queue in the directory, unless it is not new and was registered recently. It never rejects, because the
-   * caller's change has already been made. After a failure, the next call tries again.
+   * Adds a queue's name to the directory. Unless `isNew` is set, it does nothing if this process has registered the
+   * name within `REFRESH_MS`. It never rejects, because the caller's change to the queue has already succeeded. After a
+   * failure, the next call tries again.
    */
   register(queue: string, isNew: boolean): Promise<unknown> | undefined {
     const now = this.#env.clock.monotonic();
@@ -66,8 +72,8 @@ export class QueueDirectory {
     const names = new Set<string>();
     const check = async (name: string, stamp: string): Promise<void> => {
       if (Number(await this.#run(EXISTS, [this.#keyOf(name)])) === 1) names.add(name);
-      // A failure is ignored, because the server may allow this client only to read. Another client will remove the
-      // name.
+      // The name is no longer in use, so it is removed. A failure is ignored, because this client may have read-only
+      // access. Another client will then remove the name.
       else await this.#run(UNREGISTER, [this.#key], [name, stamp]).catch(() => {});
     };
     let cursor = '0';

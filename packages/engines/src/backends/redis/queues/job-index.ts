@@ -1,4 +1,4 @@
-/** The scripts of the index of jobs, which is the sorted set `terms`. */
+/** The scripts that search, count and fill the search index of a queue's jobs. That index is the sorted set `terms`. */
 
 import { readFileSync } from 'node:fs';
 import type { Script } from '../script.ts';

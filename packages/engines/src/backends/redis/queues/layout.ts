@@ -13,8 +13,8 @@ import { tagOfShard } from './shard-tags.ts';
 /** The version of the format. It is stored in `meta`, and a script refuses a queue with a later one. */
 export const FORMAT = 3;
 /**
- * The `format` in the `meta` key of a queue with shards. That key also has the number of shards. All other data of the
- * queue is in the shards' own keys.
+ * The `format` that marks a queue with shards in its `meta` hash. It exceeds `FORMAT`, so scripts refuse calls under
+ * the queue's plain name. The hash also has the number of shards, and all other data is in the shards' own keys.
  */
 export const SHARDED_FORMAT = 1000;
 
@@ -33,9 +33,9 @@ export interface JobRecord {
   readonly priority?: number;
   readonly options?: string;
   readonly key?: string;
-  /** The number of slots of its key. */
+  /** How many jobs with this job's `key` may run concurrently. */
   readonly limit?: number;
-  /** Whether it is in the line of its key, or has a slot. */
+  /** `line` while the job waits for a slot of its key, and `slot` while it has one. */
   readonly turn?: 'line' | 'slot';
   /** Set while the sorted set `lines` lists the job among the unfinished jobs of its key. */
   readonly listed?: true;
@@ -46,14 +46,23 @@ export interface JobRecord {
   readonly cancelling?: true;
   readonly started?: number;
   readonly progress?: string;
-  /** JSON text, because Lua's parser rejects the lone surrogates that a message can contain. */
+  /**
+   * The job's last error. It is JSON-encoded once more, because Lua's JSON parser rejects the lone surrogates that an
+   * error message can contain.
+   */
   readonly error?: string;
-  /** The number of records in its journal, and in its inbox. */
+  /** The number of records ever appended to the job's journal, and to its inbox. */
   readonly journal?: number;
   readonly inbox?: number;
-  /** The version in hexadecimal digits of fixed length, because Lua encodes only 14 digits of a number. */
+  /**
+   * The job's version, as `versionText` formats it. It is text, because Lua's JSON encoder keeps only 14 digits of a
+   * number.
+   */
   readonly version?: string;
-  /** The job's member of the sorted set `offers`. */
+  /**
+   * The job's entry in the sorted set `offers`, through which claims find jobs with a version. Set only in the stage
+   * `versioned`.
+   */
   readonly offer?: string;
   /** Set if the application chose the job's id. */
   readonly named?: true;
@@ -68,7 +77,10 @@ export interface JobRecord {
   readonly journalFrom?: number;
   readonly inboxFrom?: number;
   readonly outputFrom?: number;
-  /** The job's terms, separated by spaces, and its phase in the index. */
+  /**
+   * The terms by which the search index finds the job, separated by spaces. `phase` is the coarse state under which
+   * that index lists it.
+   */
   readonly terms?: string;
   readonly phase?: JobPhase;
 }
@@ -76,8 +88,9 @@ export interface JobRecord {
 export const versionText = (version: number): string => version.toString(16).padStart(13, '0');
 
 /**
- * A shard splits each of its large hashes into parts, selected by the two digits of the job's id at this offset. In a
- * generated id, they are the last digits of the timestamp, so jobs that are added together share few parts.
+ * The offset of the two digits in a job's id that select a part of a hash. A shard splits each large hash into such
+ * parts. In a generated id, these are the last digits of the timestamp, so jobs that are added together fall into few
+ * parts.
  */
 export const PART_AT = 6;
 
@@ -95,8 +108,8 @@ export const queueKey = (prefix: string, queue: string, suffix: string): string 
  * Returns the `KEYS` of a queue script: `meta`, the common prefix of the queue's keys, and for a shard also `forwards`.
  * The script derives all other keys from the prefix.
  *
- * No key is named like the prefix itself. Declaring a missing key makes Redis Cluster refuse the script while the hash
- * slot migrates, instead of running it on a part of the queue.
+ * The prefix is deliberately declared as a key, although no such key exists. While a hash slot migrates, Redis Cluster
+ * refuses a script that declares a missing key. So a script never runs on a partly migrated queue.
  */
 export function queueKeys(prefix: string, queue: string): string[] {
   const start = keyStart(prefix, queue);

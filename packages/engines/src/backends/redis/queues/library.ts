@@ -8,9 +8,9 @@ import { ATTACHMENTS } from './attachments.ts';
 import { FORMAT, PART_AT, SEQ_DIGITS } from './layout.ts';
 import { WAKE_TOKENS } from './wake-tokens.ts';
 
-/** Appended to the wake-up channel, it names the channel on which finished jobs are announced. */
+/** The suffix that turns the name of the wake-up channel into that of the channel that announces finished jobs. */
 export const ENDINGS = ':ended';
-/** Appended to the wake-up channel, it names the channel on which new records of outputs are announced. */
+/** The suffix that turns the name of the wake-up channel into that of the channel that announces new output records. */
 export const OUTPUTS = ':emitted';
 
 /** The part of the library that is enough to add a plain job. */

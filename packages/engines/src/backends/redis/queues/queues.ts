@@ -83,7 +83,10 @@ export class RedisQueues implements QueueStore {
   #subscription: ReleaseSubscription | undefined;
   /** The subscriptions to endings and outputs, by the suffix of their channel. */
   readonly #announcements = new Map<string, ReleaseSubscription>();
-  /** Wakes the workers of this coordinator if there is no pub/sub subscriber. */
+  /**
+   * Wakes the workers that use this store, if there is no pub/sub subscriber. Workers in other processes are not
+   * reached.
+   */
   readonly #local = new Notifier();
 
   constructor(access: RedisAccess, run: Run, prefix: string, subscriber: RedisSubscriber | undefined) {
@@ -105,14 +108,15 @@ export class RedisQueues implements QueueStore {
   }
 
   /**
-   * Returns the wake-up channel if it has been silent for so long that a test message must show that it still works.
+   * Returns the name of the wake-up channel if the subscription to it has received nothing for `ECHO_MS`. The caller
+   * should then publish a test message there, to prove that wake-ups still arrive.
    */
   channelToProve(): string | undefined {
     const subscription = this.#subscription;
     return subscription?.isLive === true && this.#proof.silentMs(subscription) >= ECHO_MS ? this.#channel : undefined;
   }
 
-  /** Calls a script that can make jobs claimable. */
+  /** Calls a script that can make jobs claimable, and then wakes the queue's workers that listen on `#local`. */
   async #change<T>(script: Script, queue: string, input: Input): Promise<T> {
     const reply = await this.#call<T>(script, queue, input);
     this.#local.notify(wholeName(queue));
@@ -331,7 +335,7 @@ export class RedisQueues implements QueueStore {
     if (this.#subscriber === undefined) return yield* this.#local.listen(queue, signal);
     this.#subscription ??= turnsOn(this.#subscriber, this.#channel);
     await this.#subscription.start();
-    // Jobs may have been added before the subscription.
+    // The first wake-up is unconditional, because jobs may have been added before the subscription started.
     yield;
     yield* this.#subscription.of(queue, signal);
   }

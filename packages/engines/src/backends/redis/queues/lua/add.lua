@@ -23,8 +23,8 @@ for i, new in ipairs(input) do
 end
 if next(used) then return cjson.encode({used = used}) end
 if cancelled[1] then
-  -- A server that is out of memory must refuse new jobs. It would accept a script whose first write is a deletion, so
-  -- this redundant write comes first.
+  -- This write changes nothing, but makes a server that is out of memory refuse the new jobs. Redis checks its memory
+  -- only at a script's first write, and would accept the deletion below.
   redis.call('hset', META, 'position', position)
   delete('cancelled', cancelled)
 end

@@ -46,7 +46,8 @@ local function reclaim(claim)
     (isMarked or format == '2') and redis.call('hget', CLAIMS, claim.claimId .. '/ids') or '', {}, {}
   for at = 1, #text, ID_DIGITS do ids[#ids + 1] = sub(text, at, at + ID_DIGITS - 1) end
   for _, job in ipairs(load(ids)) do
-    -- A job is listed twice if it was released and claimed again under this claim id. `changed` skips the second entry.
+    -- `ids` has a job twice if it was released and claimed again under this claim id. `renew` adds the job to
+    -- `changed`, so its second occurrence is skipped.
     if fence(job, claim) and not changed[job] then
       renew(job, claim.ttlMs)
       jobs[#jobs + 1] = job
@@ -56,7 +57,8 @@ local function reclaim(claim)
   return jobs
 end
 
--- Adds jobs to the entry of their claim. That entry already has jobs if the original request arrives after its retry.
+-- Records in the hash CLAIMS that the jobs `ids` run under `claimId`, so that a retry of the claim request can find
+-- them. It appends to any jobs already recorded, because the original request may arrive after its retry.
 local function recordClaim(claimId, ids)
   markFormat()
   local hadJobs = redis.call('hincrby', CLAIMS, claimId, #ids) > #ids
@@ -84,7 +86,7 @@ local function claimable(stage, versions, limit)
   return {unpack(jobs, 1, math.min(#jobs, limit))}
 end
 
--- For how long each newly claimed job had been due.
+-- For how many milliseconds each job had been due when `claimNext` claimed it, by the job's index in the result.
 local waited = {}
 
 local function claimNext(claim)
@@ -108,7 +110,8 @@ local function claimNext(claim)
   if #found < limit and #jobs == #found and not FORWARDS then
     redis.call('del', tokenKey(''), unpack(map(claim.versions or {}, tokenKey)))
   elseif claim.hasWaited then
-    -- This claim may have consumed the wake token, and may leave jobs behind. The flags make `commit` add a new token.
+    -- A waiting claim may have consumed the token that wakes other waiting claims. Setting these flags makes `commit`
+    -- add a new token if claimable jobs remain.
     hadNoneReady = true
     for _, version in ipairs(claim.versions or {}) do hadNoOffer['r' .. version] = true end
   end

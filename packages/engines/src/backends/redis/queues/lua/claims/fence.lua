@@ -1,7 +1,8 @@
 -- Needs the library.
 
--- Returns whether the job is running under this claim, and its lists match the claim's `follows`. If so, it also copies
--- the reported progress and options to the job.
+-- Returns whether the job is running under `claim`, which is a renewal or a settlement. If `claim.follows` is set, the
+-- job's journal must also have at least `follows.journal` records, and its inbox at most `follows.inbox`. On success,
+-- it copies the claim's `progress` and `options` to the job.
 local function fence(job, claim)
   if not job or job.stage ~= 'running' or job.claim ~= claim.claimId then return false end
   local follows = claim.follows

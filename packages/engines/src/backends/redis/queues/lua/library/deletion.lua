@@ -8,8 +8,8 @@ local function deleteFields(hash, fields)
   for key, own in pairs(byKey(hash, fields)) do callInParts('hdel', key, own) end
 end
 
--- Whether any job may have lists. A shard has no key LISTS, because it splits that hash into parts. TERMS covers that
--- case, because all jobs with lists have terms.
+-- Returns whether any job may have a journal, inbox or output. Checking LISTS is not enough, because a shard splits
+-- that hash into keys with other names. So it also checks the search index TERMS, which has every job with such a list.
 local function hasLists() return redis.call('exists', LISTS, TERMS) > 0 end
 
 -- Deletes jobs of a stage, and returns their number. With `keepsIds`, a job with a chosen id moves to `expired`
@@ -46,7 +46,8 @@ local function delete(stage, refs, keepsIds)
   return #ids
 end
 
--- How many more list records this call may delete. Once they are used up, it deletes no further job.
+-- How many more journal, inbox and output records this script may delete. Once the budget is used up, `withinBudget`
+-- selects no further job.
 local recordsLeft = DELETED_RECORDS_MAX
 
 local function withinBudget(refs)

@@ -2,7 +2,8 @@
 --
 -- Needs these from TypeScript: FORMAT, as a string.
 
--- KEYS is the result of `queueKeys`. Only a shard has FORWARDS.
+-- KEYS comes from `queueKeys` in `layout.ts`. START is the common prefix of the queue's keys. FORWARDS is nil unless
+-- this is a shard, so scripts also use it to test for a shard.
 local META, START, FORWARDS = unpack(KEYS)
 
 local format, position, paused = unpack(redis.call('hmget', META, 'format', 'position', 'paused'))
@@ -14,8 +15,8 @@ end
 
 local isMarked = format == FORMAT
 
--- Stores the current format in `meta`. Call it before writing a job. It deletes the `claims` of format 1, which was a
--- sorted set instead of a hash, and which only a running worker needs.
+-- Stores the current format version in `meta`. Call it before writing a job. When it upgrades a queue from format 1, it
+-- deletes the key `claims`, which was a sorted set then and is a hash now. Only retried claim requests need that key.
 local function markFormat()
   if isMarked then return end
   isMarked = true

@@ -26,8 +26,8 @@ local function seqOf(job) return tonumber(string.sub(job.ref, 1, SEQ_DIGITS), 16
 
 local function hasEnded(job) return IS_ENDED[job.stage] end
 
--- Returns the Redis key that holds `field` of a hash. For a divided hash, that depends on the job id at the field's
--- start.
+-- Returns the Redis key that holds `field` of `hash`. A shard divides its large hashes (IS_DIVIDED) into several keys.
+-- The fields of those hashes start with a job id, and two digits of that id select the key.
 local function keyOf(hash, field)
   if not IS_DIVIDED[hash] then return hash end
   local key = hash .. ':' .. string.sub(field, PART_AT + 1, PART_AT + 2)
@@ -62,8 +62,8 @@ local function callInParts(command, key, list)
   end
 end
 
--- Formats a score as text. Redis would format it as a float, which takes longer than storing it. The last result is
--- cached, because most scores of a call are equal.
+-- `scoreText` formats a sorted-set score as text. Given a number, Redis would format it as a float, which takes longer
+-- than storing it. The last result is cached, because most scores in one script are equal.
 local lastScore, lastText
 local function scoreText(score)
   if score ~= lastScore then
@@ -72,8 +72,9 @@ local function scoreText(score)
   return lastText
 end
 
--- Returns the buffered command `name` for a stage, to which the caller appends arguments. If another command is
--- buffered, it is sent first. That is rare, because the jobs of one call nearly all move the same way.
+-- Returns the buffer for the command `name` (`zadd` or `zrem`) on a stage's sorted set. The caller appends arguments to
+-- it. If the other command is buffered for that stage, it is sent first. That is rare, because a script's jobs usually
+-- all enter or all leave a stage.
 local function stageCommand(stage, name)
   local command = stageCommands[stage]
   if command and command.name == name then return command end
@@ -112,7 +113,8 @@ local function flushJobs()
   changed = {}
 end
 
--- Sends all buffered writes except the jobs' records. Those can wait, because `load` returns a cached job.
+-- Sends all buffered writes except the records of changed jobs. Later reads in this script still see those changes,
+-- because `load` returns jobs from its cache.
 local function flushWrites()
   for key, fields in pairs(writes) do
     local isHash, puts, removals, p, r = IS_HASH[key], {}, {}, 0, 0
@@ -174,8 +176,8 @@ local function load(ids)
   return jobs
 end
 
--- Returns the jobs for `refs` from a stage. If the server has evicted a job's record, it removes that ref from the
--- stage.
+-- Returns the jobs for `refs`, which are members of the sorted set of `stage`. If Redis has evicted a job's record, the
+-- job is omitted and its ref is removed from that set.
 local function loadMembers(stage, refs)
   local jobs = load(map(refs, idOf))
   for i = #refs, 1, -1 do

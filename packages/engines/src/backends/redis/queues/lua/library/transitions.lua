@@ -9,13 +9,15 @@
 -- positions.
 local PRIORITY_WEIGHT = 2 ^ 40
 
--- `touched` lists the job keys whose slots must be reassigned. `slotChanges` has, by key, the change of its used slots.
+-- `touched` lists the job keys whose slots `assignSlots` must reassign. `slotChanges` maps each of them to the change
+-- in its number of used slots.
 local touched, slotChanges = {}, {}
 -- `commit` decides from these whether to wake idle workers. `wakes` forces a wake-up. `hadNoneReady` is true if `ready`
 -- was empty before this script added to it. `earliest` is the earliest due time of the jobs that it has delayed.
 local wakes, hadNoneReady, earliest = false, nil, nil
 local hasFinished = false
--- Like `hadNoneReady`, for each version. The table's keys are the versions' prefixes in OFFERS.
+-- For each job version, whether it had no claimable job before this script added one. `commit` then wakes the workers
+-- of that version. The table is indexed by the version's prefix in the sorted set OFFERS.
 local hadNoOffer = {}
 
 local function nextPosition()
@@ -90,7 +92,7 @@ local function firstIn(index, prefix, count)
   return redis.call('zrangebylex', index, '[' .. prefix, '(' .. prefix .. 'g', 'limit', '0', count)
 end
 
--- Makes a job claimable, at a place among those of its priority.
+-- Makes a job claimable. Among jobs of equal priority, the one with the lowest `place` is claimed first.
 local function offer(job, place)
   local isSuspect, priority = (job.crashes or 0) >= SUSPECT_CRASHES, job.priority or 0
   move(job, job.version and 'versioned' or isSuspect and 'suspect' or 'ready', place - priority * PRIORITY_WEIGHT)
@@ -103,7 +105,9 @@ local function offer(job, place)
   elseif hadNoneReady == nil then hadNoneReady = redis.call('exists', STAGE.ready) == 0 end
 end
 
--- Moves an unfinished job to the stage in which it waits. A claimable job gets the position `place`, or else goes last.
+-- Moves an unfinished job to the stage in which it waits: `delayed` until `due`, `blocked` while it needs a slot of its
+-- key, or else a claimable stage. A claimable job gets the sort position `place`, by default behind all others of its
+-- priority.
 local function schedule(job, due, place)
   job.due = due
   if job.terms and job.phase ~= 'open' then setPhase(job, 'open') end
@@ -136,7 +140,8 @@ end
 
 local function idInLine(line, member) return string.sub(member, #line + SEQ_DIGITS + 1, #line + SEQ_DIGITS + 24) end
 
--- Returns the first jobs in the line of an unordered key, by priority. It also reads LINES, because RANKS may be
+-- Returns the most urgent jobs that wait for a slot of an unordered key, sorted by priority. `line` is the key's prefix
+-- from `lineOf`. It reads `count` members from the priority index RANKS, and as many from LINES, because RANKS may be
 -- incomplete. It removes stale members from both.
 local function mostUrgent(line, count)
   local jobs, isListed, isStale = {}, {}, false
@@ -156,7 +161,8 @@ local function mostUrgent(line, count)
   return jobs
 end
 
--- Gives the free slots of the touched keys to the next jobs in line, and updates the stages.
+-- Gives the free slots of each key in `touched` to the jobs that are next in its line. Those jobs become claimable if
+-- they are due.
 local function assignSlots()
   flushWrites()
   if #touched == 0 then return end
@@ -188,8 +194,9 @@ local function assignSlots()
   flushWrites()
 end
 
--- Call it at the end of a script that changes jobs. It assigns slots, sends the buffered writes, and wakes workers that
--- may be idle. Most changes wake nobody, because busy workers claim again by themselves.
+-- Finishes a script that changes jobs: assigns slots, sends the buffered writes, and wakes workers that may be idle.
+-- Most changes wake nobody, because busy workers claim again by themselves. If jobs have finished, it announces that
+-- too, with the optional text `endings`.
 local function commit(endings)
   assignSlots()
   flush()

@@ -10,8 +10,9 @@
 --
 -- Needs the library, describe.lua, and from TypeScript: CLAIM_MAX_BYTES.
 
--- Counts the members of `key` before the position `after`, and with `includes` also the member at it. It uses a binary
--- search instead of `zrank`, because that member may have been removed.
+-- Counts the members of the sorted set `key` that precede `after`, which has the `score` and `ref` of a member. With
+-- `includes`, that member counts too. It uses a binary search instead of `zrank`, because the member may have been
+-- removed.
 local function rankOf(key, after, includes)
   local low, high =
     redis.call('zcount', key, '-inf', '(' .. after.score), redis.call('zcount', key, '-inf', after.score)

@@ -3,9 +3,11 @@
 --
 -- Needs the library.
 
--- How long a sender may take to store the job whose identity it has reserved.
+-- How long an unconfirmed forwarding record stays pending. Its writer has this long to store the job, before another
+-- writer may replace the record.
 local PENDING_MS = 10000
--- The time until a record's next check equals its age, within these limits.
+-- Maintenance checks repeatedly whether the job of a forwarding record still exists. The delay until the next check
+-- equals the record's age, within these limits.
 local CHECK_MIN_MS, CHECK_MAX_MS = 60000, 86400000
 
 IS_HASH[FORWARDS] = true

@@ -18,6 +18,7 @@ for i, new in ipairs(input.writes) do
     writeForward(new, true)
   end
 end
--- A server that is out of memory should refuse only new jobs. Without a new record, this is a repeat or a deletion.
+-- A server that is out of memory should refuse only new jobs. If this call adds no forwarding record, it only repeats
+-- reservations or deletes records, so it may run.
 if not addsRecord then allowWhenFull() end
 return flushAndReply()
