@@ -213,9 +213,9 @@ export function deadLetterOf(
 }
 
 /**
- * The template that `eventOf` copies instead of using an object literal. If the objects of a literal survive one
- * garbage collection, as a batch of events can, V8 allocates all later ones in the old generation. Those events would
- * then keep their bodies in memory until a full collection.
+ * `eventOf` creates events by copying this object, to avoid an optimisation in V8. If many objects from one plain
+ * literal survive a garbage collection, as a batch of events can, V8 allocates all later ones in the old generation.
+ * Handled events would then keep their bodies in memory until a full collection.
  */
 const BLANK_EVENT = { id: '', key: '', body: null, position: 0, partition: 0, version: 0, time: null };
 

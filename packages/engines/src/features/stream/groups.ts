@@ -72,9 +72,9 @@ async function joinAsOwner<Tx>(log: Log<Tx>, name: string, { owner, from, declar
 }
 
 /**
- * Creates a group again after a failover has lost it. The failover may also have lost events before the group's
- * original start, and new events may have reused their offsets. To include those, the group starts no later than the
- * first event that was appended since `sinceMs`.
+ * Creates a group again after a failover has lost it. `lost.start` has the offsets after which the group began, at the
+ * time `lost.sinceMs`. If the failover also lost events, newer events may have reused offsets up to `lost.start`. So
+ * the group starts early enough to include every event that was appended since `lost.sinceMs`.
  */
 export function rejoin<Tx>(log: Log<Tx>, lost: Group): Promise<Group> {
   return create(log, lost.name, async (snapshot) => {
@@ -122,8 +122,8 @@ export async function seek<Tx>(log: Log<Tx>, name: string, to: StreamStart): Pro
 }
 
 /**
- * Refuses a start that would miss deleted events. A projection that is rebuilt from the remaining ones would be
- * silently wrong.
+ * Throws if `to` is `earliest` or a time, and retention has deleted events from there on. An application that rebuilds
+ * its state from only the remaining events would silently get a wrong result.
  */
 function checkNotTrimmed(stream: string, { trimmed, trimmedMs = -Infinity }: Header, to: StreamStart): void {
   const missesEvents = to === 'earliest' ? trimmed > 0 : typeof to === 'object' && to.getTime() <= trimmedMs;
@@ -151,8 +151,9 @@ export async function redrive<Tx>(log: Log<Tx>, name: string, options: StreamBlo
 }
 
 /**
- * Moves each stopped partition past its failed event, or past the events that were deleted. Returns their number. An
- * event that is still being retried is skipped only by its position, because its next attempt may succeed.
+ * Moves each stopped partition past its failed event, which becomes a dead letter, or past the events that retention
+ * has deleted. Returns the number of partitions moved. An event that is still being retried may yet succeed, so it is
+ * skipped only if `options.position` names it.
  */
 export async function skip<Tx>(log: Log<Tx>, name: string, options: StreamBlockOptions): Promise<number> {
   const isChosen = await chooser(log, options);
@@ -195,8 +196,9 @@ async function chooser<Tx>(
     const { slot, value } = cursor;
     if ((partition ?? slot) !== slot) return false;
     if (position === undefined) return true;
-    // Retention has deleted the partition's next event, so its position is unknown. The partition's status then reports
-    // its offset as its position, so the caller's `position` is really the next offset.
+    // If retention has deleted a partition's next event, that event's position is unknown. The partition's status then
+    // reports the cursor's offset in place of a position. A caller takes `position` from that status, so compare it
+    // with the next offset.
     if (snapshot.isBehind(cursor)) return partition !== undefined && position === value.offset + 1;
     return event?.partition === slot && event.offset === value.offset + 1;
   };

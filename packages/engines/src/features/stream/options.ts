@@ -145,8 +145,8 @@ export interface StreamGroupOwner {
 export interface OwnedStart {
   readonly owner: StreamGroupOwner;
   /**
-   * Where a new group starts. If undefined, the group is refused if the stream already had events at `declaredAt`, a
-   * time on the monotonic clock.
+   * Where a new group starts. It may be undefined only if the stream had no events when the trigger was declared.
+   * Otherwise creating the group fails. `declaredAt` is the time of that declaration, on the monotonic clock.
    */
   readonly from: StreamStart | undefined;
   readonly declaredAt: number;
@@ -212,8 +212,8 @@ export interface ConsumeSettings {
   /** Whether the handler is Quorate's own, for `wf.waitFor()`. It needs only keys, so bodies are not decoded. */
   readonly isInternal: boolean;
   /**
-   * Whether the coordinator's option `around` wraps the handler. False for Quorate's own handlers: a trigger wraps the
-   * application's function instead.
+   * Whether the `Coordinator` option `around` wraps the handler. It is false for the built-in handlers of triggers and
+   * `wf.waitFor()`. A trigger applies `around` only to the application's function.
    */
   readonly isWrapped: boolean;
   readonly from: StreamStart | OwnedStart | undefined;

@@ -9,8 +9,8 @@ export interface OwnedConsumer {
   readonly group: string;
   readonly owner: StreamGroupOwner;
   /**
-   * Values that are compared if the group is consumed twice in this process. Equal values mean a harmless repeat, and
-   * different ones a conflict. See `Declaration`.
+   * Values that describe this consumer, such as its function. If this process starts a second consumer of the group,
+   * equal values make it a harmless repeat, and different values make it a conflict. See `Declaration`.
    */
   readonly identity: readonly unknown[];
   readonly options: StreamConsumeOptions;

@@ -76,7 +76,8 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
   readonly #schema: QueueSchema | undefined;
   readonly #meter: Meter | undefined;
   /**
-   * The latest validation. Each `append()` validates after the previous one, so an async schema cannot reorder them.
+   * Resolves when the latest `append()` has been validated. Each call waits for it before validating its own events, so
+   * that an asynchronous schema cannot reorder the calls.
    */
   #validation: Promise<unknown> = Promise.resolve();
 
@@ -170,7 +171,8 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
     const append = appendOf(log, randomId(this.#context.env), false, call);
     const refusal = await log.store.append(this.name, append, tx);
     if (refusal !== undefined) return this.#writeWithin(afterRefusal(log, call, refusal), tx);
-    // Skip the upkeep if `tx` is the backend's only connection, where it would join the application's transaction.
+    // Skip the background maintenance if `tx` is the backend's only connection. Its requests would become part of the
+    // application's transaction.
     if (tx !== this.#context.backend.transactions?.client) upkeep.afterAppendWithin();
   }
 
@@ -316,8 +318,8 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
 
   /**
    * Moves a group, and creates it if necessary. With a position, that event is the next one. Batches that are running
-   * can no longer commit once this has resolved, and end before the replay starts. Moving an existing group to
-   * `earliest` or a time is refused with the reason `trimmed` if retention has deleted events that it would have read.
+   * can no longer commit once this has resolved, and end before the replay starts. Moving a group to `earliest` or a
+   * time is refused with the reason `trimmed` if retention has deleted events that it would have read.
    *
    * A group that is moved to a future time passes over all events before it. The caller's clock decides whether a time
    * is in the future, and the backend's clock sets the `time` of events.
@@ -345,7 +347,7 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
     return statsOf(this.#context, `stream/${this.name}`, options, timeoutMs, partOf('group', options.group));
   }
 
-  /** Lists the partitions of a group that are retrying or stopped, each with the event that blocks it. */
+  /** Lists the partitions of a group that are retrying, stopped or `behind`, each with the event that blocks it. */
   async blocked(group: string): Promise<readonly StreamBlockedPartition[]> {
     return blockedOf(this.#handle.log, checkShortName(group, 'group'));
   }

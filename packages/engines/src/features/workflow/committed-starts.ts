@@ -13,12 +13,16 @@ import type { RelayedStart } from './storage/signal-relay.ts';
 import { startAnyVersion } from './versions/any-version.ts';
 
 /**
- * How many of a run's jobs in the signal queue are searched for a start request. Few are enough, because only signals
- * that were sent before the run existed can be ahead of it.
+ * The SQL function `quorate_start_run()` stores a start request as a job in the workflow's signal queue. This is how
+ * many of a run's jobs in that queue are searched for one. Few are enough, because only signals that were sent before
+ * the run existed can be ahead of the request.
  */
 const REQUESTS_MAX = 16;
 
-/** Reads the job of a run. If there is none but SQL has committed a start request, it creates the run first. */
+/**
+ * Returns the job that stores a run. If the run does not exist, but a call of the SQL function `quorate_start_run()`
+ * has committed a request to start it, this function creates the run first.
+ */
 export async function committedRun(
   store: RunStore,
   jobId: string,
@@ -47,7 +51,10 @@ export async function committedRun(
   return store.job(jobId);
 }
 
-/** Adds a run unless it exists. If SQL has committed a start request for the same id, that request wins. */
+/**
+ * Adds the run `job` unless it exists. If the SQL function `quorate_start_run()` has already committed a request to
+ * start a run with the same id, the run is created from that request instead.
+ */
 export function startBehindSql(store: RunStore, job: NewQueueJob, tx: unknown, schema?: QueueSchema): Promise<Start[]> {
   const behind = store.port.hasIntake && { behind: { queue: store.signalQueue.name, key: job.id } };
   return store.starts.add([{ ...job, ...behind }], tx).catch(async (error: unknown) => {

@@ -55,7 +55,10 @@ export type WorkflowTypeOf<
 
 type None = Record<never, never>;
 
-/** Builds the type parameter `S` of a workflow. Without `signals` and `requests`, every name is accepted. */
+/**
+ * Combines the schemas of a workflow's signals, requests and output into one type, the `S` of `WorkflowContract`. If
+ * the workflow declares neither signals nor requests, the type accepts every signal name.
+ */
 type MessagesOf<Signals, Requests, Output> = ([keyof Signals | keyof Requests] extends [never]
   ? WorkflowSignals
   : Signals & Requests) &

@@ -17,12 +17,13 @@ import { FINAL_ERROR, type WithFinalError } from './hooks.ts';
 /** The backlog is counted only up to this number, because counting takes time in proportion to the count. */
 const BACKLOG_MAX = 100_000;
 /**
- * A failure is shown to operators as a problem for this long. If its job is deleted sooner, it counts as `discarded`.
+ * How long operators see a failed job as a problem. A failed job that is kept for less time counts as `discarded` in
+ * the statistics.
  */
 const REPORTED_MS = 3_600_000;
 /**
- * How often a worker renews the mark that tells producers that it deletes finished jobs quickly (`markBrief`). A mark
- * is valid for at least an hour.
+ * How often a worker calls `markBrief` if it deletes finished jobs quickly. That call stores a record, valid for at
+ * least an hour, which tells producers that a missing job may have finished instead of being rolled back.
  */
 const MARK_MS = 1_800_000;
 
@@ -43,8 +44,9 @@ export function subjectOfQueue(name: string): Subject | undefined {
 }
 
 /**
- * Counts the waiting jobs of each queue. Counts up to `MERGED_COUNT_MAX` share one request. A larger backlog is
- * expensive to count, so only one process counts it in each minute.
+ * Counts the waiting jobs of each queue in `subjects`. All queues are first counted together, up to `MERGED_COUNT_MAX`
+ * each. A longer queue is expensive to count, so only one process counts it in each minute. The other processes omit it
+ * from their result.
  */
 const countWaiting: BacklogProbe = async (context, subjects) => {
   const count = async (subject: Subject, limit: number): Promise<number> => {
@@ -71,8 +73,8 @@ type Counted = Pick<
 >;
 
 /**
- * Whether this worker may delete a finished job too soon for the statistics of its producer. A producer looks up the
- * jobs that it added in a transaction, to learn whether the transaction has committed.
+ * Whether this worker's retention may delete a finished job before its producer has counted it. A producer that adds a
+ * job in a transaction counts it only after looking it up, because the transaction may have rolled back.
  */
 function keepsBriefly({ context: { backend }, settings }: Config): boolean {
   const { keepMs = Number.POSITIVE_INFINITY, keepDeadMs, keepMax, keepDeadMax } = settings;

@@ -108,7 +108,10 @@ function claimLost<Tx>(attempt: Attempt<Tx>): EngineError {
   return new EngineError('lease-lost', message);
 }
 
-/** Keeps the worker's own renewals from conflicting with a transaction that is about to begin. */
+/**
+ * Pins the attempt's claim if the store needs that: later renewals then leave the job's row unchanged. Call it before
+ * beginning a transaction that completes the job. A transaction with a snapshot fails if the row changes meanwhile.
+ */
 export async function pinClaim<Tx>(attempt: Attempt<Tx>): Promise<void> {
   const { context, name, store, settings } = attempt.config;
   if (store.pin === undefined || attempt.pin !== 'none') return;
@@ -130,8 +133,8 @@ export async function pinClaim<Tx>(attempt: Attempt<Tx>): Promise<void> {
 }
 
 /**
- * Fails the attempt unless the transaction that completed the job has committed. If the transaction commits after this
- * check, it ends the claim, so the store rejects the failure.
+ * Checks that the handler has committed the transaction in which it completed the job, and throws if not. A commit
+ * after this check is harmless: it ends the claim, so the store rejects the worker's report of the failed attempt.
  */
 export async function checkCommitted<Tx>(attempt: Attempt<Tx>): Promise<void> {
   const { context, name, store } = attempt.config;

@@ -23,7 +23,8 @@ export function scheduleTargetOf({ env, values, hooks }: Context<unknown>, queue
     failureOf: ({ error }) => values.inspectText(error),
     start(id, input = values.encode('input', null, VALUE_MAX_BYTES), options) {
       const job = newJob(env, input, { ...options, id }, queue.name, hooks.callerOf(options));
-      // If a scheduled time is started again, that must not bring back a job that has been cancelled meanwhile.
+      // After a retry, a schedule can add the job for one scheduled time twice. If the first job was cancelled
+      // meanwhile, it must stay cancelled.
       return queue.addJobs([{ ...job, replacesCancelled: false }]);
     },
   };

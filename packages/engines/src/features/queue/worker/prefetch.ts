@@ -8,11 +8,11 @@ const JOBS_MAX = 900;
 const LENGTH_MAX = 8 * 2 ** 20;
 /** The estimated memory of a job without its payload. The payload is counted separately, at two bytes per character. */
 const JOB_BYTES = 1000;
-/** The weight of the latest job in the moving averages. */
+/** The weight of the latest job in the moving averages of job duration and payload length. */
 const WEIGHT = 0.1;
 /**
- * Replaces `WEIGHT` for a duration of up to `HORIZON_MS`. It is lower because a brief pause of the process lengthens
- * all running jobs at once, which would distort the average.
+ * The weight in the average duration of a job that took at most `HORIZON_MS`. It is lower than `WEIGHT`, because a
+ * brief pause of the process lengthens all running jobs at once, which would distort the average.
  */
 const SHORT_WEIGHT = 0.01;
 

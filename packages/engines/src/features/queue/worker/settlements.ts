@@ -35,8 +35,9 @@ export function dropLargestResult(settlements: QueueSettlement[]): void {
 }
 
 /**
- * Returns how a job has finished, to be passed directly to the callers of `result()` in this process. With `keepMs: 0`,
- * the job is deleted before they could read it.
+ * Returns the final status that `outcome` gives a job, or undefined if the outcome does not determine one. The worker
+ * passes the status directly to the callers of `result()` in this process, because with `keepMs: 0` the job is deleted
+ * before they could read it.
  */
 export function statusAfter<Tx>(attempt: Attempt<Tx>, outcome: QueueOutcome): Status | undefined {
   if (outcome.kind === 'complete')

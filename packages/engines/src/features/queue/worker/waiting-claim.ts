@@ -85,7 +85,7 @@ export class WaitingClaim<Tx> {
     return this.#pending?.request.limit ?? 0;
   }
 
-  /** Whether the last `start` has succeeded, and the next one probably will. */
+  /** Whether the latest call of `start` succeeded, and its claim is still waiting or a new one may be started. */
   get hasStarted(): boolean {
     return this.#hasStarted && (this.#pending !== undefined || this.isAvailable);
   }
@@ -103,8 +103,8 @@ export class WaitingClaim<Tx> {
    */
   start(ordinary: QueueClaimRequest, workedAt: number = this.#startedAt): boolean {
     const { clock } = this.#config.context.env;
-    // A waiting claim accepts no suspect. If its worker is paused, the claim of a received job expires, which counts as
-    // a crash. Paused workers can therefore make a job a suspect, but cannot get it dead-lettered.
+    // A paused worker can still receive a job through its waiting claim. That job's claim then expires, which counts as
+    // a crash. So waiting claims refuse suspects (jobs with two crashes), which further crashes could dead-letter.
     const request = { ...ordinary, acceptsSuspect: false };
     const controller = new AbortController();
     const silentMaxMs = (): number => (clock.monotonic() - workedAt < QUIET_MS ? SILENT_MAX_MS : QUIET_SILENT_MAX_MS);

@@ -117,8 +117,8 @@ export class Worker<Tx> implements QueueWorker {
       // The last hook has ended. It may have added a job, so `stopWhenEmpty` must look for jobs again.
       if (this.#emptying !== undefined) this.#lookForJobs();
     });
-    // The worker registers with the shutdown like a held lock. `close()` and SIGTERM first interrupt its handlers, and
-    // release its jobs when the grace period ends.
+    // Registering a `Holding` includes the worker in the shutdown. `close()` and SIGTERM first call `interrupt`, which
+    // aborts the handlers' signals. When the grace period ends, `release` returns the running jobs to the queue.
     const holding: Holding = {
       name: `the jobs of queue ${name}`,
       interrupt: (reason) => {
@@ -196,7 +196,8 @@ export class Worker<Tx> implements QueueWorker {
   }
 
   /**
-   * When to claim jobs next. While jobs are prefetched, every slot is busy, so the claim goes with the next settlement.
+   * When to send a request just to claim jobs. It is `Infinity` while the worker wants no jobs or still has prefetched
+   * ones. In the latter case a running job will end first, and the request that settles it also claims.
    */
   get #nextClaim(): number {
     if (!this.#wantsJobs || this.#jobs.hasPrefetched) return Number.POSITIVE_INFINITY;
@@ -208,8 +209,8 @@ export class Worker<Tx> implements QueueWorker {
     // No handler may run before `work()` has returned.
     await undefined;
     while (!closed.aborted && !this.#isFinished) {
-      // Waits briefly until the prefetched jobs have started. Otherwise every second request would settle only the few
-      // jobs that ended first.
+      // Before settling finished jobs, wait up to `GATHER_MS` for the prefetched jobs to start. More jobs finish
+      // meanwhile, so one request settles them all.
       if (this.#jobs.ended.size > 0 && this.#jobs.hasPrefetched)
         await this.#pauseUntil(this.#now + GATHER_MS, () => !this.#jobs.hasPrefetched);
       // Settlements are sent before maintenance. If a finished job's claim has expired, maintenance would count a
@@ -282,7 +283,8 @@ export class Worker<Tx> implements QueueWorker {
       retryIf: (error) => {
         if (error instanceof EngineError && error.reason === 'too-large') dropLargestResult(settlements);
         else this.#stopIfRefused(error);
-        // A stopping worker gives up when its claims have expired, or immediately if it has no settlements.
+        // A working worker always retries. A stopping worker retries only to store its settlements, and only for
+        // `ttlMs`, after which its claims have expired.
         return this.#phase === 'working' || (ended.length > 0 && this.#now - firstSentAt < settings.ttlMs);
       },
       signals: [context.shutdown.closed],
@@ -290,7 +292,8 @@ export class Worker<Tx> implements QueueWorker {
     this.#forget(ended, response?.rejected, isRepeat);
     if (response === undefined) return;
     if (ended.length > 0 && response.hasKeptNone !== true) this.#maintenance.cleanUpSoon(ended.length);
-    // A retry causes no warning, because its settlements are also rejected if the first request was applied.
+    // Rejected settlements usually mean expired claims. After a retry they prove nothing, because the first request may
+    // have applied them, so there is no warning then.
     if (!isRepeat) warnOfRejected(this.#config, ended, response.rejected);
     const outdated = settlements.filter(({ id, follows }) => follows !== undefined && response.rejected.includes(id));
     if (outdated.length > 0) await this.#release(outdated);
@@ -306,8 +309,8 @@ export class Worker<Tx> implements QueueWorker {
     else if (mayHaveMore || (this.#emptying && ended.length > 0)) this.#claimAt = Number.NEGATIVE_INFINITY;
     else if (this.#emptying) await this.#stopIfEmpty(this.#emptying, dueInMs);
     else {
-      // With `workedAt`, the poller checks more often just after a job. That is unnecessary with a waiting claim, which
-      // receives new jobs anyway.
+      // Passing `workedAt` makes `waitLoop` poll more often shortly after the worker's last job. A worker with a
+      // waiting claim does not need that, because the server sends it new jobs.
       const workedAt = this.#waiting.hasStarted ? undefined : this.#workedAt;
       const options = { pollMs: settings.pollMs, backsOff: settings.backsOff, since: sentAt, workedAt };
       this.#jobsWatch = context.waitLoop.watch(
@@ -335,8 +338,9 @@ export class Worker<Tx> implements QueueWorker {
   }
 
   /**
-   * Stops the worker for `stopWhenEmpty`, after a claim has found no job. The worker continues if it still has work, if
-   * a wake-up arrived during that claim, or if maintenance is due.
+   * Stops the worker for `stopWhenEmpty`, after a claim has found no job. The worker continues if it still has jobs,
+   * hooks or a waiting claim, if a wake-up arrived during the claim, or if maintenance is due or has never run. With
+   * `includeDelayed`, it also continues while the queue has jobs to wait for.
    */
   async #stopIfEmpty({ includeDelayed }: QueueEmptyOptions, dueInMs: number): Promise<void> {
     const { name, store, settings } = this.#config;
@@ -372,8 +376,9 @@ export class Worker<Tx> implements QueueWorker {
   }
 
   /**
-   * Releases jobs whose settlement was rejected because `follows` did not match their stored journal and inbox. These
-   * jobs are still claimed. If the release fails, their claims expire instead.
+   * Releases the jobs of workflow runs whose settlement the store has rejected. A run's settlement states the expected
+   * lengths of its journal and inbox (`follows`). If those do not match, the job stays claimed. If this release fails,
+   * the claim expires instead.
    */
   async #release(claims: readonly QueueClaim[]): Promise<void> {
     const { name, store } = this.#config;

@@ -12,8 +12,8 @@ import type { IsolatedTurn, Suspects } from '../../../runtime/handlers/suspects.
 export const CRASHES_MAX = 5;
 
 /**
- * What `admit` returns if the batch has nothing to release when it ends. Either the batch runs no handler, or it runs
- * in isolation, which `afterRound` ends.
+ * A permission from `admit` whose disposal does nothing. It is for a batch that calls no handler because it has reached
+ * `CRASHES_MAX`, and for a batch that runs in isolation, because `afterRound` ends the isolation.
  */
 const ADMITTED: Disposable = { [Symbol.dispose]() {} };
 
@@ -48,8 +48,9 @@ export class Admission implements Disposable {
   }
 
   /**
-   * Ends the isolation once the consumer has no batch for the isolated partition, because its outcome is stored or the
-   * round did not claim it. An isolation that was not ready when the round began is kept for the next round.
+   * Lets the process start other work again once the isolated partition has no batch in `held`. That means that the
+   * batch's outcome is stored, or that the round did not claim the partition. If other work was still running when the
+   * round began, the round could not claim it, so the isolation continues.
    */
   afterRound(held: ReadonlyMap<number, unknown>): void {
     if (this.#isolated !== undefined && this.#wasReady && !held.has(this.#isolated.partition)) this[Symbol.dispose]();

@@ -28,8 +28,8 @@ const BATCH = boundary<StreamBatch<unknown>>('batch', { transaction: rejects(ANY
 const CONSUME = new Operation('stream.consume');
 
 /**
- * With a handler of single events, a batch starts no further event after this time, and its progress is stored. This
- * limits the work that is repeated after a crash.
+ * How long a batch of `consume()` keeps starting handler calls. The batch then ends and its progress is stored, even if
+ * it has events left. This limits the work that is repeated after a crash.
  */
 const ACKNOWLEDGE_MS = 1000;
 const RETRY_MS = 250;
@@ -95,8 +95,8 @@ export class Batch<Tx> implements HandlerRun {
   #transaction: BatchTransaction<Tx> | undefined;
 
   /**
-   * @param events The events of the claim's range, if the store has returned them with the claim. They are not kept in
-   * a field: this object lives until its outcome is stored, and the garbage collector would keep copying them.
+   * @param events The events to handle, if the store has returned them with the claim. They are deliberately not kept
+   * in a field. A `Batch` lives until its outcome is stored, and the garbage collector would copy them repeatedly.
    */
   constructor(
     config: ConsumerConfig<Tx>,
@@ -234,8 +234,8 @@ export class Batch<Tx> implements HandlerRun {
   }
 
   /**
-   * Returns the batch's events up to the first gap. Returns undefined if the read fails, which does not count as a
-   * failed attempt of any event.
+   * Returns the batch's events up to the first missing offset. It reads them from the store unless they are `given`. If
+   * the read fails, it pauses and returns undefined, and no event is charged with a failed attempt.
    */
   async #read(given: readonly StoredStreamEvent[] | undefined): Promise<readonly StoredStreamEvent[] | undefined> {
     const { log } = this.#config;
@@ -249,7 +249,10 @@ export class Batch<Tx> implements HandlerRun {
     }
   }
 
-  /** Enforces `runMaxMs`. One timer serves all calls of the batch. */
+  /**
+   * Fails and ends the batch if a handler call exceeds `runMaxMs`. To avoid a timer for each call, one timer fires
+   * `runMaxMs` after `from`, and is set again if a later call has begun by then.
+   */
   #watchDuration(from: Instant): void {
     const { log, settings } = this.#config;
     if (this.outcome !== undefined) return;

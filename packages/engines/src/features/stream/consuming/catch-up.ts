@@ -20,7 +20,10 @@ export class CatchUp<Tx> {
     this.#offsets ??= (await this.#log.loadLatest()).state.offsets;
   }
 
-  /** Sets `result` to success if all partitions have caught up, or to an error if all remaining ones have stopped. */
+  /**
+   * Sets `result` to success if every cursor has reached its goal in `#offsets`. Sets it to an error if all the cursors
+   * that have not are waiting for an operator's `redrive()` or `skip()`.
+   */
   check(snapshot: Snapshot, cursors: readonly Versioned<Cursor>[]): void {
     const offsets = this.#offsets;
     if (offsets === undefined) return;

@@ -6,8 +6,9 @@ import type { Cursor, Versioned } from '../storage/records.ts';
 export type Candidate = Versioned<Cursor>;
 
 /**
- * Returns the time from which `consumer` may claim a cursor, on the store's clock. A claim by `consumer` itself is
- * ignored. This function is not called for partitions with a running batch, so the response to that claim was lost.
+ * Returns the time from which `consumer` may claim a cursor's partition, on the store's clock. It must wait for a retry
+ * delay or another consumer's claim, and forever if the partition is stopped. It need not wait for its own claim:
+ * callers pass only partitions for which it runs no batch, so such a claim is unused.
  */
 export function claimableAtMs({ claim, retryAtMs = 0, isStopped }: Cursor, consumer: string): number {
   if (isStopped) return Number.POSITIVE_INFINITY;
@@ -15,8 +16,8 @@ export function claimableAtMs({ claim, retryAtMs = 0, isStopped }: Cursor, consu
 }
 
 /**
- * Under a steady load, a partition without a full batch is served once in each period of this length. The periods of
- * all partitions coincide, so that they share their requests.
+ * A partition with less than a full batch of unread events is claimed at most once in each period of this length. The
+ * periods begin at the same times for all partitions, so that one request can claim several.
  */
 const GATHER_MS = 20;
 

@@ -41,8 +41,8 @@ class Consumers {
 }
 
 /**
- * When a handler calls `stop()` and is still running after this time, it is assumed to be awaiting that call. The call
- * then resolves, to avoid a deadlock.
+ * How long `stop()` waits for a handler that has called it. A handler that is still running by then is probably
+ * awaiting `stop()`, so `stop()` resolves to avoid a deadlock.
  */
 const OWN_STOP_MS = 1000;
 
@@ -154,8 +154,9 @@ export class Consumer<Tx> implements StreamConsumer {
   // biome-ignore lint/suspicious/noConfusingVoidType: most stores yield nothing
   readonly #onWakeup = (news?: StreamNews | void): void => {
     if (news) this.#latest.add(news);
-    // The next round is delayed while partitions collect events. The numbering in the latest snapshot would miss the
-    // events that arrive meanwhile, so make that round load a new one.
+    // While partitions collect events for fuller batches, the next round is delayed. The kept snapshot proposes
+    // positions only for the events that existed when it was loaded. Discard it, so that the round loads a snapshot
+    // that includes the new events.
     if (this.#state.gathersUntil > this.#state.now && this.#config.log.store.sequence !== undefined)
       this.#latest.forget();
     this.#expectsEvents = true;
@@ -254,15 +255,16 @@ export class Consumer<Tx> implements StreamConsumer {
       if (isAnswered || this.#state.gathersUntil > this.#state.now) return this.#rest(estimate);
     }
     const sentAt = this.#state.now;
-    // A retry does not ask for a numbering. If that is what keeps failing, the outcomes can still be stored.
+    // After a failed round, do not ask the store to propose positions for pending events. That step may be what keeps
+    // failing, and the outcomes of batches can be stored without it.
     const view = { snapshot: await log.load(cursors.selections(slots), this.#state.isWorking && !isRetry), sentAt };
     if (view.snapshot.group(name) === undefined) return this.#onMissing(this.#group!);
     if (this.#learn(view, slots) && !(await this.#act(view, slots))) this.#rest(view);
   }
 
   /**
-   * Updates the known group and cursors from a response of the store. If the group is missing or the stream has been
-   * replaced, it returns false and starts a round that loads all cursors.
+   * Updates the known group and cursors from a response of the store, and returns true. If the group is missing or the
+   * partition count has changed, it instead starts a round that loads all cursors, and returns false.
    */
   #learn(view: View, slots: readonly number[] | undefined): boolean {
     const { snapshot } = view;
@@ -286,12 +288,13 @@ export class Consumer<Tx> implements StreamConsumer {
   async #act(view: View, slots: readonly number[] | undefined, isEstimate = false): Promise<boolean> {
     const { log, settings } = this.#config;
     const { changes, others, wakes } = this.#planner.plan(view.snapshot, this.#group!);
-    // Even with nothing to write, a freshly loaded numbering is sent immediately. A numbering from an estimate waits
-    // while partitions are collecting events, and is sent with their claims.
+    // With no records to write, a request is needed only to apply `numbering`, the proposed positions of pending
+    // events. If the snapshot is only an estimate and partitions are collecting events for fuller batches, the
+    // numbering can wait for the request that claims those partitions.
     const mayWait = isEstimate && this.#state.gathersUntil > this.#state.now;
     if (changes.length + others.length === 0 && (view.snapshot.state.numbering === undefined || mayWait)) return false;
-    // A claim that does not also store an outcome need not wait for the disk. If a server crash loses the claim, the
-    // cursor's version no longer matches, so the batch cannot commit.
+    // `mayBeLost` lets the store respond before a write is on disk. That is safe unless the write stores a batch's
+    // outcome. If a server crash loses a claim, the cursor's version no longer matches, so its batch cannot commit.
     const own = changes.map(({ cursor }) => ({
       ...writeOf(log.context.env, cursor, cursor.value),
       mayBeLost: !this.#state.batches.has(cursor.slot),
@@ -361,7 +364,8 @@ export class Consumer<Tx> implements StreamConsumer {
     this.#cursors.set(cursor);
     this.#state.batches.delete(cursor.slot);
     const range = cursor.value.claim && rangeOf(cursor, offsets[cursor.slot]!, this.#config.settings);
-    // The claim has no events if it was planned from an outdated wake-up. The next round then releases it.
+    // No batch starts if the write was not a claim, or if the claimed partition has no unread events. The latter
+    // happens after an outdated wake-up, and the next round releases that claim.
     if (range === undefined || range.limit < 1) return turn?.[Symbol.dispose]();
     const events = result === true ? undefined : result;
     const { notBeforeMs } = this.#group!;

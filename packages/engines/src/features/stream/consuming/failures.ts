@@ -52,7 +52,8 @@ export class Failures<Tx> {
       hasAttemptsLeft: failures < settings.attemptsMax,
       delayMs: () => this.#retryDelayMs(failures, error),
     });
-    // Only an event that has failed alone is known to be the cause.
+    // `whenPoisoned` applies only if the handler failed on a single event. A larger batch is retried in smaller parts,
+    // because any of its events may be the cause.
     if (decision.kind === 'give-up' && events.length === 1)
       return this.poison({ ...cursor, failures }, events[0]!, error);
     const failure = this.#failureOf(error);

@@ -15,12 +15,15 @@ import {
 import { claimableAtMs, inTurn } from './claims.ts';
 
 /**
- * The most cursors that a round loads of partitions that cannot be claimed yet, because they are claimed, stopped or
- * waiting for a retry. The least recently loaded come first.
+ * Limits how many cursors a round reloads for partitions that it cannot claim yet, because they are claimed, stopped or
+ * waiting for a retry. The round picks those that were loaded longest ago.
  */
 const WAITING_MAX = 16;
 
-/** Which cursors the next round loads: those that it is likely to write, all with unread events, or all. */
+/**
+ * Which cursors the next round loads: `likely` for those that it will probably write, `unread` for those of all
+ * partitions with unread events, or `all`.
+ */
 type Scope = 'likely' | 'unread' | 'all';
 
 export class KnownCursors {
@@ -49,12 +52,12 @@ export class KnownCursors {
     return this.#stored.reduce((sum, { version }) => sum + version, 0);
   }
 
-  /** Whether the next round has to load before it plans. */
+  /** Whether the known cursors may be outdated, so that the next round must load them before it plans its writes. */
   get isInDoubt(): boolean {
     return this.#scope !== 'likely';
   }
 
-  /** Counts a round that plans without loading. After that, `isFresh` is false for every cursor. */
+  /** Notes that a round has begun without loading cursors. `isFresh` then returns false for all of them. */
   age(): void {
     this.#round += 1;
   }
@@ -64,7 +67,10 @@ export class KnownCursors {
     if (this.#scope !== 'all') this.#scope = scope;
   }
 
-  /** Notes a conflict on a cursor. Other consumers have then probably been writing other cursors too. */
+  /**
+   * Notes that a write of this cursor has conflicted. The next round loads it, and also the cursors of all partitions
+   * with unread events, because another consumer has probably changed those too.
+   */
   suspect(slot: number): void {
     this.#suspects.add(slot);
     this.doubt('unread');

@@ -18,8 +18,8 @@ export class LatestSnapshot {
   isNew = false;
   #latest: (View & { readonly receivedAt: Instant; readonly offsets: number[] }) | undefined;
   /**
-   * The numbering that the latest wake-up has announced. It is used for one estimate only, because it may belong to
-   * another stream of the same name.
+   * The positions that the latest wake-up has proposed for pending events. Only one call of `estimate` uses them,
+   * because the wake-up may concern another stream of the same name.
    */
   #announced: StreamNumbering | undefined;
 
@@ -49,8 +49,8 @@ export class LatestSnapshot {
   }
 
   /**
-   * Chooses between the numbering from a wake-up and the snapshot's own. The former is chosen if it can still be
-   * applied and numbers more events.
+   * Returns the numbering for an estimate, and clears `#announced`, the numbering from the latest wake-up. That one is
+   * returned if it can still be applied and numbers more events than the snapshot's. Otherwise the snapshot's is.
    */
   #takeNumbering({ head, offsets, numbering }: StreamState): StreamNumbering | undefined {
     const announced = this.#announced;

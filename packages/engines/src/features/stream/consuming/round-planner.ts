@@ -72,7 +72,8 @@ export class RoundPlanner<Tx> {
       changes.set(cursor.slot, { cursor: { ...cursor, value }, turn });
       claims += 1;
     }
-    // A partition was left for another consumer, which may be gone. So look again when its request expires.
+    // This consumer has left a partition unclaimed, because another one asked for it in `request`. That consumer may
+    // have died, so schedule a round for when its request expires.
     if (shares) this.#state.isDue(request.value!.untilMs - nowMs);
     const demand = {
       consumer: this.#state.id,
@@ -96,7 +97,11 @@ export class RoundPlanner<Tx> {
     this.#state.roundAt = Number.NEGATIVE_INFINITY;
   }
 
-  /** Returns a cursor with the outcome of its finished batch, if any, or undefined if it cannot be written now. */
+  /**
+   * Returns the cursor from which a round plans: the outcome of the partition's finished batch, or else `stored`
+   * without any claim of this consumer. Returns undefined while the batch is running, or while the cursor is in
+   * `#blocked`. A running batch whose claim is gone is interrupted.
+   */
   #settled(stored: Versioned<Cursor>): Versioned<Cursor> | undefined {
     const batch = this.#state.batches.get(stored.slot);
     const isHeld = batch?.cursor.version === stored.version && batch.cursor.value.epoch === stored.value.epoch;
@@ -108,8 +113,8 @@ export class RoundPlanner<Tx> {
     const blocked = this.#blocked.get(stored.slot);
     if (blocked?.version === stored.version && !this.#state.isDue(blocked.until - this.#state.now)) return undefined;
     if (isHeld) return { ...stored, value: batch.outcome! };
-    // This consumer has no batch for the cursor, so it releases any claim of its own. That claim is left over if a seek
-    // kept it for a batch that has now ended, or if the response to the claim was lost.
+    // This consumer has no batch for the cursor, so a claim in its name is unused, and is released. Such a claim
+    // remains if a seek rewrote the cursor while a batch was running, or if the store's response to the claim was lost.
     return stored.value.claim?.consumer === this.#state.id
       ? { ...stored, value: { ...stored.value, claim: undefined } }
       : stored;

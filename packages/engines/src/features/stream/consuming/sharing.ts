@@ -8,7 +8,10 @@ import type { ConsumeSettings } from '../options.ts';
 import { type Request, type Versioned, writeOf } from '../storage/records.ts';
 import type { Candidate } from './claims.ts';
 
-/** Whether another consumer holds at least two partitions more than `held`, so that moving one evens out the load. */
+/**
+ * Whether another consumer has claimed at least two more of the `candidates` than the `held` partitions of `consumer`.
+ * Only then does moving a partition to `consumer` even out the load.
+ */
 function isOutnumbered(candidates: readonly Candidate[], consumer: string, held: number): boolean {
   const counts = new Map<string, number>();
   for (const { value } of candidates)

@@ -53,9 +53,10 @@ export class BatchTransaction<Tx> {
   readonly complete = (tx: Tx): Promise<void> => this.#remember(this.#moveCursor(tx));
 
   /**
-   * Waits for the handler's last transaction, and rejects if that has failed, even if the handler did not await it or
-   * caught its error. Otherwise the batch would be acknowledged without its writes. After `complete`, the application
-   * commits the transaction itself, so this method reads the stored cursor to check that it did.
+   * Waits for the handler's last call of `batch.transaction()` or `batch.complete()`, and rejects if that call has
+   * failed. It rejects even if the handler ignored the error, because the batch must not be acknowledged without its
+   * writes. After `batch.complete()` the application commits, so this method also rejects if the stored cursor is
+   * unchanged.
    */
   async ended(): Promise<void> {
     await this.#latest;

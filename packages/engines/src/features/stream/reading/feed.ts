@@ -61,7 +61,7 @@ export class Feed<Tx> {
     return this.#start.position + this.#events.length;
   }
 
-  /** Counts a reader until the result is disposed. */
+  /** Registers a reader until the result is disposed. The feed ends when its last reader has left. */
   join(): Disposable {
     this.#readers += 1;
     return { [Symbol.dispose]: () => void (--this.#readers === 0 && this.end()) };
@@ -135,7 +135,10 @@ export class Feed<Tx> {
     watch[Symbol.dispose]();
   }
 
-  /** Adds a new page to `#events`, and drops the oldest events so that at most one page of earlier ones remains. */
+  /**
+   * Appends `page` to `#events`. It first drops the oldest events until the rest are within the size limits of one
+   * page.
+   */
   #keep(page: readonly StoredStreamEvent[]): void {
     if (page.length > 0) this.#workedAt = this.#log.context.env.clock.monotonic();
     let dropped = 0;

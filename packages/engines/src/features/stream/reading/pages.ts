@@ -63,7 +63,8 @@ async function* readPages<Tx>(
       const earlier = handle.feed;
       const fedThrough = earlier?.position ?? 0;
       await request(refresh);
-      // The shared feed is ahead of the store, so it holds events that were lost in a failover or deleted.
+      // If the shared feed has read beyond the stream's head, its cached events were deleted or lost in a failover. End
+      // the feed, so that no reader gets them.
       if (fedThrough > reader.head) earlier!.end();
       while (reader.hasMore && !signal.aborted) yield await request(() => reader.next());
       if (!follow || signal.aborted) return;

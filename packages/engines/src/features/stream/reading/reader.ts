@@ -5,7 +5,10 @@ import { type Log, trimmedError } from '../storage/log.ts';
 import type { Snapshot } from '../storage/records.ts';
 import { eventsAt, positionsOfKey } from '../storage/search.ts';
 
-/** A place in a stream. With the `id` of the event there, a failover that has reused the position is noticed. */
+/**
+ * A reader's position in a stream. `id` is the id of the event at that position. It lets the reader notice if a
+ * failover has given the position to another event.
+ */
 export interface Mark {
   readonly position: number;
   readonly id?: string | undefined;
@@ -15,7 +18,10 @@ export class Reader<Tx> {
   head = 0;
   readonly #log: Log<Tx>;
   readonly #key: string | undefined;
-  /** The last event that was read. Undefined before the first, if the caller wants the earliest. */
+  /**
+   * The last event that was read, or at first the mark after which the caller wants to start. Undefined if the reader
+   * starts at the earliest event and has read none yet.
+   */
   #last: Mark | undefined;
   /** For a reader of one key: the events after `#last` up to this position have other keys. */
   #searched = 0;
@@ -83,8 +89,8 @@ export class Reader<Tx> {
       return page.events.length === 0 ? [] : this.accept(page.events);
     }
     await this.refresh();
-    // The next event was missing. That is no error if `refresh` has moved the reader, which happens if it starts at the
-    // earliest event and has read none yet.
+    // The event after `after` was missing. A reader that starts at the earliest event and has read none yet simply
+    // continues, because `refresh` has moved it past the trimmed events. Any other reader has missed events.
     if (this.#position !== after || !this.hasMore) return [];
     if (after < this.#trimmed) throw trimmedError(this.#log.name, `position ${after + 1}`, this.#trimmed + 1);
     throw this.#diverged(`has lost the events after position ${after}`);

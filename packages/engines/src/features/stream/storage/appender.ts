@@ -21,8 +21,8 @@ const ATTEMPTS_MAX = 3;
 const MERGED_MAX_BYTES = 2 ** 20;
 const EVENT_OVERHEAD = 256;
 /**
- * A body shorter than this may be escaped in the request, which makes it longer. `sizeOf` therefore counts four bytes
- * for each of its characters, as it does for the key and the headers.
+ * A body shorter than this may be escaped in the request, which makes it longer. To estimate the request's size,
+ * `sizeOf` therefore counts four bytes for each character of such a body.
  */
 const LARGE_BODY_LENGTH = 4096;
 
@@ -57,8 +57,8 @@ export const appendOf = <Tx>(log: Log<Tx>, id: string, mayRepeat: boolean, call:
 });
 
 /**
- * Handles an append that the store has refused. If ids were in use, but their events count as repeats, it returns the
- * call to send again. Otherwise it throws.
+ * Handles an append that the store has refused. If the only reason is that some events repeat stored events with the
+ * same ids, it returns a call that marks them as repeats, to be sent again. Otherwise it throws.
  */
 export function afterRefusal<Tx>({ context, name: stream }: Log<Tx>, call: Call, refusal: StreamRefusal): Call {
   if (refusal.kind === 'used')
@@ -102,8 +102,9 @@ export class Appender<Tx> {
   #inFlight: Request | undefined;
   #producer: string | undefined;
   #count = 0;
-  /** The latest call that shares a request. `#lastOfKey` has, by key, the latest call with a request of its own. */
+  /** The result of the latest call that went through `#batcher`, which merges calls into one request. */
   #lastMerged: Promise<void> | undefined;
+  /** In a versioned stream, the result of the latest unfinished call for each key. */
   readonly #lastOfKey = new Map<string, Promise<unknown>>();
 
   constructor(log: Log<Tx>, upkeep: Upkeep<Tx>) {
@@ -177,9 +178,9 @@ export class Appender<Tx> {
   }
 
   /**
-   * Writes the calls, and returns the errors of those that failed. If `previous` is in flight, they are first sent
-   * without waiting, on the condition that the store has applied `previous`. If that fails, they are sent again after
-   * `previous` has ended.
+   * Writes the calls, and returns the errors of those that failed. `previous` is the preceding request, if it is still
+   * in flight. The calls are then sent immediately, and the store applies them only if it has applied `previous`. If
+   * this early request fails, the calls are sent again after `previous` has ended.
    */
   async #writeAfter(
     previous: Request | undefined,
@@ -245,7 +246,7 @@ export class Appender<Tx> {
         timeoutMs,
       );
     } finally {
-      // The upkeep also runs after a failure, because the server may be full, and trimming frees space.
+      // Trim expired events even after a failed append. The server may be full, and trimming frees space.
       void this.#upkeep.run();
     }
   }

@@ -8,8 +8,8 @@ export const LISTED_MAX = 100;
 /** The most sets of records in one request. Each can have a record for every partition. */
 const SETS_MAX = 500;
 /**
- * The most streams that are numbered concurrently. Each needs its own request, and so a connection from the
- * application's pool.
+ * The most concurrent calls of `store.sequence`, which assigns positions to one stream's pending events. Each call
+ * takes a connection from the application's pool.
  */
 const SEQUENCERS_MAX = 4;
 

@@ -55,7 +55,10 @@ export class Log<Tx> {
   readonly name: string;
   readonly store: StreamStore<Tx>;
   readonly settings: StreamSettings;
-  /** Facts from the latest load. `#loadedAt` is its local time, and `#loadedAtMs` its time on the store's clock. */
+  /**
+   * The stream's header and properties, as of the latest load. `#loadedAt` is the time of that load on the local
+   * monotonic clock, and `#loadedAtMs` on the store's clock.
+   */
   #last: Pick<Snapshot, 'header' | 'partitions' | 'isVersioned' | 'keepMs'> | undefined;
   #loadedAt = 0;
   #loadedAtMs = 0;
@@ -138,8 +141,8 @@ export class Log<Tx> {
   }
 
   /**
-   * Stores the options `keepMs` and `keepMaxMs` in the header, unless the log is already open or the stream does not
-   * exist. Returns whether that has changed the header.
+   * Stores the options `keepMs` and `keepMaxMs` in the stream's header, and returns whether that has changed it. Does
+   * nothing if this `Log` has already stored them (`#isOpen`), or if the stream does not exist.
    */
   async configure(snapshot: Snapshot): Promise<boolean> {
     if (this.#isOpen || !snapshot.exists) return false;
@@ -168,9 +171,10 @@ export class Log<Tx> {
   }
 
   /**
-   * Applies a snapshot's numbering and the writes that were planned from it, in one round trip. If the store supports
-   * it, that round trip also reads the claimed events and loads a new snapshot. If the result has no snapshot, the old
-   * one's `plannedOffsets` now apply.
+   * Applies `writes` in one round trip, together with the snapshot's `numbering`, which gives pending events their
+   * positions. If the store supports it, the same round trip reads the events of each write's `thenRead`, and loads a
+   * new snapshot with the `wanted` records. If no snapshot is returned, the `plannedOffsets` of the given snapshot are
+   * now the partitions' last offsets.
    */
   async exchange(
     { header, state: { numbering } }: Snapshot,
@@ -201,7 +205,7 @@ export class Log<Tx> {
   #snapshotOf(state: StreamState, known: Versioned<Header> | undefined): Snapshot {
     const snapshot = new Snapshot(this.name, state, known);
     const { header, partitions, isVersioned, keepMs } = snapshot;
-    // The stream has been deleted, or a failover has lost it.
+    // If the stream or its header is gone, after a deletion or a failover, `open()` must set it up again.
     if (!snapshot.exists || (header.version === 0 && (known?.version ?? 0) !== 0)) this.#isOpen = false;
     this.#last = { header, partitions, isVersioned, keepMs };
     this.#loadedAt = this.context.env.clock.monotonic();

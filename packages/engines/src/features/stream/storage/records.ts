@@ -38,8 +38,8 @@ export interface Header {
   readonly keepMs?: number | undefined;
   readonly keepMaxMs?: number | undefined;
   /**
-   * The retention of a stream that was created in format 1 and has no `keepMs`. Only processes that append to this
-   * stream or consume it apply this value.
+   * The fallback for a missing `keepMs`. It is set only for streams that were created with header format 1, which had a
+   * default retention. Only processes that append to this stream or consume it apply this value.
    */
   readonly defaultKeepMs?: number | undefined;
   /** The events up to this position count as deleted. The store deletes them afterwards, so some may still exist. */
@@ -87,13 +87,14 @@ export interface Cursor {
   /** The group has handled the partition's events up to this one. */
   readonly offset: number;
   /**
-   * The claim of the consumer that holds the partition. A renewal names the version of the claimed cursor. If a seek or
-   * skip has since rewritten the cursor, `renewedAs` keeps that version.
+   * The claim of the consumer that holds the partition. That consumer extends it with a `ClaimRenewal`, which names the
+   * version that the cursor had when it was claimed. A seek or skip changes the cursor's version, so it saves the
+   * earlier one in `renewedAs`, and the renewals still count.
    */
   readonly claim?: { readonly consumer: string; readonly untilMs: number; readonly renewedAs?: number } | undefined;
   /** When the partition was last claimed. */
   readonly servedAtMs?: number | undefined;
-  /** The failed attempts and the expired claims since `offset` last moved. */
+  /** `failures` counts the failed attempts since `offset` last moved, and `crashes` counts the expired claims. */
   readonly failures?: number | undefined;
   readonly crashes?: number | undefined;
   readonly retryAtMs?: number | undefined;
@@ -218,7 +219,8 @@ export class Snapshot {
   }
 
   /**
-   * Returns a partition's stored cursor, even if its epoch is outdated. Its claim gets the latest renewal's deadline.
+   * Returns a partition's stored cursor, even if it is from before the group's latest seek. If its claim has been
+   * renewed, the returned `claim.untilMs` is the renewed deadline.
    */
   storedCursor(group: string, partition: number): Versioned<Cursor | undefined> {
     const stored = this.record<Cursor>(cursorsOf(group), partition);
@@ -250,8 +252,8 @@ export function inEpoch({ epoch, start }: Group, stored: Versioned<Cursor | unde
 }
 
 /**
- * In format 1, a stream without `keepMs` lost its events after seven days while it was in use, and continues to do so.
- * The `keepMs` of dead letters was not the application's choice, and no longer applies.
+ * Converts a header from format 1, where a stream without `keepMs` kept its events for seven days. `defaultKeepMs`
+ * preserves that. A dead-letter stream instead loses its `keepMs`, which the application had not chosen.
  */
 function fromFormat1(stream: string, header: Header): Header {
   if (stream.includes('/dead/')) return { ...header, format: FORMAT, keepMs: undefined };

@@ -48,8 +48,9 @@ export async function deleteStream<Tx>(log: Log<Tx>): Promise<boolean> {
 }
 
 /**
- * Deletes the events up to `seen.position` that were appended by `seen.untilMs`, and returns their number. The time
- * limit protects the events of a later stream with the same name. Deletes nothing while the stream has a group.
+ * Deletes the events that an operator saw, and returns their number. These are the events up to `seen.position` that
+ * were appended by `seen.untilMs`. The time limit protects a later stream with the same name. If no event is left, the
+ * stream itself is removed. Deletes nothing while the stream has a group.
  */
 export async function deleteSeenEvents(
   context: Context<unknown>,
@@ -117,8 +118,8 @@ async function deleteRemains<Tx>(log: Log<Tx>, name: string): Promise<void> {
 }
 
 /**
- * Deletes the records of removals that are older than `REMEMBERED_MS`. It first deletes those groups' remains again,
- * because a handler that was running during the removal may have added a dead letter.
+ * Deletes the `Removal` records that are older than `REMEMBERED_MS`. It first deletes the cursors and dead letters of
+ * those groups again, because a handler that was running during the removal may have added a dead letter.
  */
 export async function forgetRemovals<Tx>(log: Log<Tx>, snapshot: Snapshot): Promise<void> {
   const isOld = ({ atMs }: Removal): boolean => atMs + REMEMBERED_MS <= snapshot.state.nowMs;

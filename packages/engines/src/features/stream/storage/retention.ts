@@ -35,8 +35,8 @@ export async function trimPage<Tx>(log: Log<Tx>, snapshot: Snapshot, keepMs: num
 }
 
 /**
- * Returns the oldest event that has not been trimmed. If a process has crashed between writing the trimmed position and
- * deleting the events, this function deletes them.
+ * Returns the oldest event that has not been trimmed, without its body. It also completes an interrupted trim: if a
+ * process crashed after advancing the header's `trimmed` position, the events up to there are deleted now.
  */
 export async function oldestOf<Tx>(log: Log<Tx>, { header, state }: Snapshot): Promise<StoredStreamEvent | undefined> {
   const { trimmed } = header.value;

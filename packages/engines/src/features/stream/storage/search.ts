@@ -41,7 +41,10 @@ async function lastBefore<Tx>(
   }
 }
 
-/** Returns the position of the last event that is older than a time. It may have been trimmed. */
+/**
+ * Returns the position of the last event that is older than `timeMs`. If no remaining event is that old, it returns the
+ * position of the last trimmed event, or 0.
+ */
 export async function positionBefore<Tx>(log: Log<Tx>, { header, state }: Snapshot, timeMs: number): Promise<number> {
   const whole = { partition: undefined, low: header.value.trimmed, high: state.head };
   return (await lastBefore(log, [whole], (event) => event.timeMs < timeMs))[0]!;

@@ -26,9 +26,10 @@ export const reminderAt = (nowMs: number, inMs: number): number =>
   Math.ceil((nowMs + Math.max(1, inMs)) / MINUTE_MS) * MINUTE_MS;
 
 /**
- * Numbers and trims a stream, without creating it. Returns the milliseconds until there can be more to trim.
+ * Assigns positions to a stream's pending events, and deletes its expired events and old `Removal` records. It does not
+ * create the stream. Returns the milliseconds until more events may expire.
  *
- * @param isInUse Whether the caller appends to the stream or consumes it.
+ * @param isInUse Whether the caller appends to the stream or consumes it. Only then does `Header.defaultKeepMs` apply.
  */
 export async function maintain<Tx>(log: Log<Tx>, isInUse: boolean): Promise<number> {
   const { shutdown } = log.context;

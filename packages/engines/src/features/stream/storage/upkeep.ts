@@ -7,13 +7,16 @@ import { maintain, reminderAt, Sweeper, warnOfMaintenance } from './sweeper.ts';
 /** The least time between two runs of the upkeep. */
 const INTERVAL_MS = 10_000;
 /**
- * A reminder that is due within this time does not cover a new append, because a sweep may handle it before the append
- * has committed.
+ * A reminder is a stored time at which some process deletes the stream's expired events. If the last one is due within
+ * this margin, an append stores another, because the last one may be handled before the append has committed.
  */
 const MARGIN_MS = 30_000;
 
 export class Upkeep<Tx> {
-  /** When a consumer should call `run` next: initially, and after a call that came too early or has failed. */
+  /**
+   * When a consumer should call `run` next, on the monotonic clock. At first that is immediately. Later it is
+   * `Infinity`, unless a run has failed or a call of `run` came too early and was skipped.
+   */
   dueAt: number = Number.NEGATIVE_INFINITY;
   readonly #log: Log<Tx>;
   #notBefore = Number.NEGATIVE_INFINITY;
@@ -66,8 +69,9 @@ export class Upkeep<Tx> {
   }
 
   /**
-   * Starts numbering and trimming, and returns a promise for the end, which never rejects. Returns undefined instead if
-   * a run is in progress or has ended within `INTERVAL_MS`.
+   * Starts a background run that assigns positions to pending events and deletes expired ones. Returns a promise for
+   * its end, which never rejects. Starts nothing and returns undefined if a run is in progress, or the last one ended
+   * less than `INTERVAL_MS` ago.
    */
   run({ isInUse = true }: { readonly isInUse?: boolean } = {}): Promise<void> | undefined {
     const { context } = this.#log;

@@ -77,7 +77,8 @@ function outcomeOf(run: Inspected, signal: OperatorSignal, sent: Signal): Operat
   if (wasReceived(data, sent) || (isInInbox && !unread.some(({ id }) => id === sent.id))) return { kind: 'received' };
   if (run.isTruncated) return { kind: 'pending' };
   if (isFinished(job) || (signal.wait !== undefined && !isOpen(run, signal))) return { kind: 'late' };
-  // A signal wakes its run, so a run that waits again has read the signal.
+  // Sending the signal made the run's job ready. If the job has run and is `delayed` again, a worker has therefore read
+  // the signal, and kept it for a later `receive`.
   return { kind: job.state === 'delayed' && job.startedAtMs !== undefined ? 'kept' : 'pending' };
 }
 

@@ -73,8 +73,9 @@ export async function outlineOf(store: RunStore, job: StoredQueueJob): Promise<E
 }
 
 /**
- * Returns the `redriven` entry for the redrive in the run's payload, and its planned calls. Returns undefined if there
- * is no redrive, or the journal has that entry already.
+ * Plans the redrive that is requested in `data.redrive`, part of the run's payload. Returns the `redriven` entry to
+ * append to the journal, and the planned calls. Returns undefined if no redrive is requested, or if the journal's
+ * `entries` already record it.
  */
 export function pendingRedrive(
   data: Pick<RunData, 'redrive' | 'restart'>,
@@ -132,11 +133,9 @@ export async function proposeRedrive(
 /** The combined plan of a run and of the descendants that its redrive continues. */
 interface Family {
   readonly calls: WorkflowPlannedCall[];
-  /**
-   * The calls of children that the redrive would continue, but that no longer exist. `running` has the calls of
-   * children that it would replace while they are still running.
-   */
+  /** The calls whose child run the redrive would continue, but which has been deleted. */
   readonly deleted: WorkflowPlannedCall[];
+  /** The calls whose child run the redrive would replace while it is still running. */
   readonly running: WorkflowPlannedCall[];
   hasWork: boolean;
 }
@@ -239,8 +238,9 @@ function whyNotKept(calls: readonly WorkflowPlannedCall[]): string | undefined {
   const shifting = calls.filter(({ isUndecided }) => isUndecided);
   if (shifting.length > 0)
     return `${listOf(shifting)} cannot be kept, because calls share a name and a result could go to another call. ${advice}`;
-  // `afterUndone: 'keep'` applies to all doubtful calls. If some came before the failure and others after it, the
-  // caller probably means the former, and the latter may be those of a `catch` block. So refuse.
+  // `afterUndone: 'keep'` would keep two kinds of call: those whose effect may have been undone, and those made after
+  // the failure. If the run has both, the caller probably means only the first kind, because the second may come from a
+  // `catch` block. So refuse the redrive.
   const late = calls.filter(({ reason }) => reason === 'after-failure');
   const hasEarlier = calls.some(({ reason }) => reason === 'after-compensated' || reason === 'before-cleanup');
   if (late.length === 0 || !hasEarlier) return undefined;
