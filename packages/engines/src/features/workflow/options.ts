@@ -24,25 +24,28 @@ export interface WorkflowOptions<Tx = never, S = WorkflowSignals, In = unknown, 
   readonly schema?: QueueSchema<In, I> | undefined;
   /** A Standard Schema for each signal and request, by name. Other names are then refused, and do not compile. */
   readonly signals?: S | undefined;
-  /** With `stuck`, a run whose function throws waits for `redrive()` or `cancel()`. Default `compensate`. */
+  /**
+   * What happens if the function throws. With `compensate`, the default, the compensations run and the run fails. With
+   * `stuck`, the run waits for `redrive()` or `cancel()`.
+   */
   readonly whenFailed?: 'compensate' | 'stuck' | undefined;
   /** The version of the function. Raise it when you add, remove, rename or reorder calls. Default 1. */
   readonly version?: number | undefined;
   /**
-   * The functions of earlier versions, by version number, for runs that started with them and have not finished. Their
-   * parameters have the current types, unless they declare others.
+   * The functions of earlier versions, by version number. They execute the unfinished runs that started with those
+   * versions. A parameter without a type annotation gets its type from the current version.
    */
   readonly before?:
     | NoInfer<Readonly<Record<number, WorkflowFunction<I, unknown, Tx, S, In> | CallableFunction>>>
     | undefined;
   /**
-   * Lets runs that began under an earlier release of Quorate continue, although their calls or signals may now come in
-   * another order. Set it only when the error of a stuck run suggests it. Default false.
+   * Lets runs that began under an earlier release of Quorate continue, even though this release may deliver their call
+   * results or signals in a different order. Set it only when the error of a stuck run suggests it. Default false.
    */
   readonly acceptsNewOrder?: boolean | undefined;
   /**
-   * A run with more journal entries than this becomes stuck. A warning is emitted at half of the limit. A run can be
-   * sent half as many signals as this. Default 25,000.
+   * The most journal entries that a run may have. A run that exceeds this limit becomes stuck, and a warning is emitted
+   * at half of it. A run accepts at most `entriesMax / 2` signals. Default 25,000.
    */
   readonly entriesMax?: number | undefined;
   /** Like `entriesMax`, but limits the total size of the entries and signals as JSON. Default 32 MiB. */

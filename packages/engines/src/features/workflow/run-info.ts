@@ -58,7 +58,10 @@ export interface WorkflowRunSummary<I = unknown, R = unknown> {
   readonly id: string;
   /** The current state. */
   readonly state: WorkflowRunState;
-  /** The version of the function that executes it. 0 if it was started without the code, until it is claimed. */
+  /**
+   * The version of the workflow function that executes the run. If a process without the workflow's code has started
+   * the run, it is 0 until a worker claims the run.
+   */
   readonly version: number;
   /** The input. */
   readonly input: I;
@@ -82,7 +85,10 @@ export interface WorkflowRunSummary<I = unknown, R = unknown> {
   readonly progress: unknown;
   /** What the function returned. */
   readonly result: R | undefined;
-  /** Why the run has failed, was stopped or is stuck. For a queued run, set if no worker has its version. */
+  /**
+   * Why the run has failed, was stopped or is stuck. For a queued run, it reports that no worker has the run's version,
+   * if that is the case.
+   */
   readonly error: string | undefined;
   /** The class name, stack and causes of the error that `error` describes, if one was thrown. */
   readonly errorDetails: ErrorDetails | undefined;
@@ -131,7 +137,7 @@ export interface WorkflowRunInfo<I = unknown, R = unknown> extends WorkflowRunSu
     readonly sentAt: Date;
     /** Set if it was sent with `request()`. */
     readonly isRequest?: true;
-    /** Why the run will not receive it. Known only for a signal from the dashboard. */
+    /** Why the run will never receive this signal. Set only for signals sent from the dashboard. */
     readonly error?: string;
   }[];
   /** The times at which the run was redriven after it had failed or finished. */
@@ -159,7 +165,8 @@ export function summaryOf<I, R>(values: Values, workflow: string, job: StoredQue
     tags,
     parent: parent && { workflow: parent.workflow, id: parent.id },
     ...(origin?.event && { trigger: origin.event }),
-    // A run that `startWith` began in place of a finished one reuses that run's job. Its origin is then its start.
+    // If a `startWith` signal has replaced a finished run, the new run reuses the old job. `addedAtMs` is then too
+    // early, and `origin.atMs` is the start time.
     startedAt: new Date(Math.max(job.addedAtMs, origin?.atMs ?? 0)),
     deadlineAt: deadline && new Date(deadline.atMs),
     restarts: restart?.count ?? 0,
@@ -207,7 +214,7 @@ export function unreadOf({ job, journal, inbox }: Lists): Signal[] {
   for (const entry of continuedJournal(journal).entries) unread.addEntry(entry);
   for (const [position, message] of inbox.entries()) unread.addMessage(message, isObsolete(data, message, position));
   const signals = Array.from(unread.positions, (position) => inbox[position] as Signal);
-  // A restart posts unreceived signals again, so a copy can be behind a newer signal. Sort them by send time.
+  // A restart copies unreceived signals to the end of the inbox, possibly after newer ones. So sort by send time.
   return data.restart === undefined ? signals : signals.sort((a, b) => a.atMs - b.atMs);
 }
 

@@ -81,7 +81,10 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
   /** @internal */
   protected readonly store: RunStore;
   readonly #context: Context<unknown>;
-  /** How stored values are read. A tool without the code or contract may lack the codec, so it only inspects them. */
+  /**
+   * Whether stored values must be decoded. It is `inspect` without the workflow's function or contract, because such a
+   * process may lack the codec. A value that cannot be decoded then causes no error.
+   */
   readonly #reading: Reading;
   readonly #signals: Definition['signals'];
   readonly #schema: Definition['schema'];
@@ -428,8 +431,8 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
   }
 
   /**
-   * Whether runs can be started from SQL. A missing run may then be a committed request, which `#job()` turns into a
-   * run.
+   * Whether SQL functions can start runs on this backend. If so, a run without a job may still have a committed start
+   * request. `#job()` creates the run from that request.
    */
   get #mayBeFromSql(): boolean {
     return this.store.port.hasIntake === true;

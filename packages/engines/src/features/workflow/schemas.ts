@@ -18,8 +18,8 @@ export interface WorkflowRequestSchemas {
 export type WorkflowRequests = Readonly<Record<string, WorkflowRequestSchemas>>;
 
 /**
- * A key for types only. A workflow's type parameter `S` maps the names of signals and requests to their schemas, and
- * this key to the schema of the output.
+ * The property key under which a workflow's type parameter `S` holds the schema of the output. The other keys of `S`
+ * are the names of signals and requests. This symbol does not exist at run time.
  */
 export declare const OUTPUT: unique symbol;
 
@@ -32,7 +32,7 @@ type ChunkOf<S> = TypesOf<S extends { readonly [OUTPUT]: infer Schema } ? Schema
 /** What the sender of a signal passes. */
 export type WorkflowSignalInput<S, Name extends keyof S> = ValueOf<S[Name]>['input'];
 
-/** What the workflow receives: `T` if the caller names it, and otherwise the output of the signal's schema. */
+/** The type of a received signal: the explicit type argument `T`, or else the output type of the signal's schema. */
 export type WorkflowSignalValue<S, Name extends keyof S, T> = StoredValue<
   unknown extends T ? (string extends keyof S ? T : ValueOf<S[Name]>['output']) : T
 >;
@@ -53,7 +53,10 @@ export type WorkflowChunkInput<S> = ChunkOf<S>['input'];
 /** What a reader of the output gets. */
 export type WorkflowChunkValue<S> = StoredValue<ChunkOf<S>['output']>;
 
-/** `Yes` if the type argument `Named` is equal to, wider or narrower than the schema's type. Otherwise `never`. */
+/**
+ * Evaluates to `Yes` if either of `Named` and `Declared` is assignable to the other, and otherwise to `never`. `Named`
+ * is the caller's explicit type argument, and `Declared` is the type from a schema.
+ */
 type IfAgrees<Named, Declared, Yes> = unknown extends Declared
   ? Yes
   : [Named] extends [Declared]

@@ -243,8 +243,9 @@ export interface WorkflowScope<Tx = never, S = WorkflowSignals, In = unknown> {
     options: WorkflowReceiveOptions,
   ): Promise<WorkflowSignalValue<S, Name, T> | undefined>;
   /**
-   * Returns the first matching event of a key since the run was started or triggered, even if it came before this call.
-   * Calls with one name never get an event twice. The run uses no worker meanwhile.
+   * Waits for the first event in `stream` that has `options.key` and passes `options.when`. Every event since the run
+   * was started or triggered counts, even one from before this call. Calls with the same `name` never get the same
+   * event twice. The run uses no worker while it waits.
    *
    * @example
    * const event = await wf.waitFor('delivery', parcels, { key: tracking, when: ({ body }) => body.delivered });

@@ -77,8 +77,8 @@ export class Workflow<I = unknown, R = unknown, Tx = never, S = WorkflowSignals>
   }
 
   /**
-   * Like `start()`, but with a given version. `schema` belongs to the current version, so the input of any other known
-   * version is left for its workers to validate.
+   * Like `start()`, but for the given version of the workflow. The input is validated here only for the current version
+   * or `ANY_VERSION`, because `schema` describes the current version.
    * @internal
    */
   async startVersion(
@@ -161,7 +161,11 @@ export class Workflow<I = unknown, R = unknown, Tx = never, S = WorkflowSignals>
     return startTrigger(trigger, stream, decide as TriggerFunction<E, WorkflowTriggerAction>, options);
   }
 
-  /** Creates the target of a trigger. Its signals go through `runs`, whose schemas validate them. @internal */
+  /**
+   * Creates the object through which a stream trigger starts, signals and cancels runs. New runs get `version`. Signals
+   * are sent with `runs.signal()`, which validates them.
+   * @internal
+   */
   triggerOf(version: number, runs: WorkflowRuns): RunTrigger {
     const { context, schema } = this.#definition;
     return new RunTrigger({

@@ -1,4 +1,4 @@
-/** Ends the claim of a run that only waits, and keeps its function for the next claim. */
+/** Suspends a run that is only waiting: releases its claim, and caches its paused function for the next claim. */
 import { type WorkflowEffect, workflowTraitsOf } from '@quorate/patterns/workflow';
 import type { JournalWrite } from '../../../ports/journal-store.ts';
 import type { QueueOutcome } from '../../../ports/queue-store.ts';
@@ -11,28 +11,28 @@ import type { Defect } from './function/function-host.ts';
 import type { ClaimedRun } from './journal/journal.ts';
 import type { RunCache, SuspendedRun } from './run-cache.ts';
 
-/** A parent checks its children this often, in case one has ended without a message. */
+/** A suspended parent wakes this often to check its children, in case one has ended without sending its result. */
 const CHILD_CHECK_MS = 86_400_000;
 
 /**
- * If a new wait is this short, the run keeps its claim while it writes the wait's entry, because the wait may be over
- * by then.
+ * A run is not suspended immediately for a new sleep or timeout that ends within this time. It keeps its claim while it
+ * writes the call's journal entry, because the wait may be over when that write finishes.
  */
 export const SHORT_WAIT_MS = 100;
 
 export interface Suspension extends SuspendedRun {
   readonly cache: RunCache;
   readonly children: Children;
-  /** How many records of the inbox the run had read when it was last suspended, if that is known. */
+  /** How many inbox records the run had read when it was last suspended. Infinity if that is not known. */
   readonly seenBefore: number;
   readonly untilMs: number | undefined;
-  /** The last write of the journal, if the settlement is to carry it. */
+  /** A journal write that has not been sent yet. The request that releases the claim stores it too. */
   readonly unsent: JournalWrite | undefined;
 }
 
 /**
- * Returns the entries to record if all effects only begin sleeps or receives, and otherwise undefined. Those entries
- * deliver nothing to the function.
+ * Returns the journal entries of `effects`, if every effect only records that a wait has begun, such as a sleep or a
+ * `receive`. Otherwise returns undefined.
  */
 export function waitsBegunBy(effects: readonly WorkflowEffect<ErrorDetails>[]): Entry[] | undefined {
   const entries: Entry[] = [];
@@ -47,8 +47,8 @@ export function waitsBegunBy(effects: readonly WorkflowEffect<ErrorDetails>[]): 
 export async function suspend({ definition, store, jobId }: ClaimedRun, suspension: Suspension): Promise<QueueOutcome> {
   const { data, host, journal, cache, children, seenBefore, untilMs = Infinity, unsent } = suspension;
   host.onDefect = defectReporter({ definition, store }, cache, jobId, journal.count);
-  // If this claim has written no entry and read no new message, the run was probably woken by `CHILD_CHECK_MS`. It then
-  // checks all its children.
+  // If the run has written no entry and read no new message under this claim, it probably woke only because
+  // `CHILD_CHECK_MS` has passed. In that case, the state of every child is checked below.
   const isRoutine = !journal.hasWritten && journal.seen <= seenBefore;
   const all = isRoutine || journal.lostSenders.needsCheck ? host.kernel.children : undefined;
   journal.lostSenders.needsCheck = false;

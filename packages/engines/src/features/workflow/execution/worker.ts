@@ -86,14 +86,16 @@ function runWorker(
     if (data.version === ANY_VERSION || data.replacing !== undefined) return completeStart(definition, data);
     if (data.format === 1) await backfills.addClaimed(store, claim.job).catch(() => {});
     const run = definition.functions.get(data.version);
-    // This worker lacks the code for the run's version. It could claim the job because earlier releases stored no
-    // version on jobs. The release sets the version, so that only suitable workers claim the job from now on.
+    // This worker has no function for the run's version. It was able to claim the job only because older versions of
+    // Quorate stored no workflow version on jobs. Release the job and set its version, so that only workers with that
+    // function claim it from now on.
     if (run === undefined) return { kind: 'release', delayMs: 0, version: data.version };
     const outcome = await runClaim(definition, claim, data.id, () => new Activation(state, claim, data).run(run));
     if (outcome?.kind !== 'complete') return outcome;
     if (data.deadline !== undefined) await store.timers.remove(claim.job);
-    // With a digest of the payload, the announcement of the run's end can carry the result. That needs a payload that
-    // no other run has had, which the token and the epoch of any redrive ensure.
+    // Callers of `result()` are notified when a job completes. The notification can include the result if a digest of
+    // the job's payload identifies the run. That requires a unique payload, so runs without a random `token` get no
+    // digest.
     const isAnnounced = outcome.isAbandoned !== true && data.token !== undefined;
     return isAnnounced ? { ...outcome, payloadDigest: payloadDigestOf(claim.job.data) } : outcome;
   };
@@ -128,7 +130,8 @@ function runWorker(
         concurrentMax: 100,
         ttlMs,
         pollMs,
-        // Completed jobs are not kept, because the codec has not encoded the signals that SQL functions have stored.
+        // Delete completed jobs immediately. A signal sent by a SQL function is stored in its job as plain JSON,
+        // without the application's codec, which may be meant to encrypt it.
         keepMs: 0,
         keepDeadMs: options.keepMs,
         whenPoisoned: 'skip',
@@ -151,8 +154,8 @@ function runWorker(
   };
   const stopWhenEmpty: QueueWorker['stopWhenEmpty'] = async (emptyOptions) => {
     try {
-      // The queue of runs can look empty while a ticket is about to wake a run. So this alternates between draining the
-      // runs and serving the lines of waiting steps, until neither has work.
+      // The queue of runs can be empty while runs still wait for the rate or concurrency limit of a step. `lines` wakes
+      // those runs. So alternate between draining the queue and serving `lines`, until neither has work.
       const alternates = emptyOptions?.includeDelayed !== true;
       if (alternates) await Promise.all([stopServingLines(), wakers.catchUp()]);
       // The worker of the signal queue is drained first, because its signals wake runs.

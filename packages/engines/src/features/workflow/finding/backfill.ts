@@ -17,8 +17,9 @@ import { termsOf } from './terms.ts';
 
 const PAGE = 1000;
 /**
- * The order in which the backfill lists the states. An unclaimed run only moves forward in this order, so the backfill
- * cannot miss it. A claimed run can move back, but its worker indexes it (`addClaimed`).
+ * The job states, in the order in which their runs are added to the index. An unclaimed run can only move to a later
+ * state in this list, so it cannot be missed. A claimed run can move to an earlier one, so its worker indexes it with
+ * `addClaimed`.
  */
 const STATES: readonly QueueJobState[] = ['dead', 'delayed', 'waiting', 'running', 'completed', 'cancelled'];
 
@@ -50,7 +51,7 @@ export class Backfills {
     );
   }
 
-  /** Like `ensure` for each workflow, but reads their records together. */
+  /** Like `ensure` for several workflows. It reads the records that mark their indexes as complete in one batch. */
   async ensureEach(stores: readonly RunStore[], timeoutMs: number | undefined): Promise<void> {
     const { env, backend } = this.#context;
     const unknown = stores.filter(({ workflow }) => !this.#complete.has(workflow));
@@ -61,7 +62,10 @@ export class Backfills {
     }
   }
 
-  /** Indexes a run that a worker has claimed, because the run may move to a state that the backfill has passed. */
+  /**
+   * Adds a claimed run to the index, unless the index is known to be complete. `#fill` lists runs state by state, and
+   * would miss this run if it moved to a state that has already been listed.
+   */
   async addClaimed(store: RunStore, job: Job): Promise<void> {
     if (!this.#complete.has(store.workflow))
       await store.request(() => store.port.addToIndex(store.queue, [unindexed(job, 'open')]));
@@ -74,7 +78,8 @@ export class Backfills {
       const counts = await store.call(() => store.port.counts(store.queue, 1));
       if (STATES.some((state) => counts[state] > 0)) for (const state of STATES) await this.#fillState(store, state);
       const value = new TextEncoder().encode(JSON.stringify({ workflow: store.workflow }));
-      // The record only saves later backfills, so a failure is ignored. This process may have read-only access.
+      // This record marks the index as complete, so that other processes need not list the runs again. A failure to
+      // write it is ignored, because this process may have read-only access.
       await store.call(() => records.put(key, value, 0n)).catch(() => {});
     }
     this.#complete.add(store.workflow);

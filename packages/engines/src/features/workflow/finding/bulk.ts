@@ -25,7 +25,8 @@ export async function cancelRuns(
   if (query.phase === 'open' || query.phase === 'dead') return changeAll(store, query, cancel);
   if (query.phase !== undefined)
     throw invalid(`state must be queued, running, waiting or stuck, not ${shown(filter.state)}`);
-  // A run that the first pass cancels may become stuck, and show up in the second pass. It must count only once.
+  // Cancel the runs that are not stuck, and then the stuck ones. A run can become stuck after its cancellation and be
+  // listed a second time, so `seen` ensures that it counts only once.
   const seen = new Set<string>();
   const cancelOnce = async (id: string): Promise<boolean> => seen.size < seen.add(id).size && cancel(id);
   const count = await changeAll(store, { ...query, phase: 'open' }, cancelOnce);

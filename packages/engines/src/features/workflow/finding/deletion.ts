@@ -19,7 +19,8 @@ function checkFinished({ workflow }: RunStore, job: StoredQueueJob): void {
 
 /** Returns the workflows in which a run may have children. */
 async function childWorkflows(store: RunStore, job: StoredQueueJob): Promise<Set<string>> {
-  // A restart has dropped the journal entries that name earlier children, so any workflow may have some.
+  // The run has restarted, which dropped the journal entries that name its earlier children. Those children could
+  // belong to any workflow, so return all workflows.
   if (listStartsOf(job).journal > 0) {
     const queues = (await store.call(() => store.port.names())).filter((name) => name.startsWith(QUEUE_PREFIX));
     return new Set(queues.map((name) => name.slice(QUEUE_PREFIX.length)));
@@ -43,8 +44,8 @@ async function deleteBelongings(store: RunStore, job: StoredQueueJob): Promise<v
 }
 
 /**
- * Deletes finished runs with their children and replies, and returns how many are gone. A run stays if it no longer
- * meets `store.seen`, the condition that limits a change to the runs that an operator was shown.
+ * Deletes finished runs, their descendants and their stored replies to requests. Returns how many of `jobs` no longer
+ * exist. Throws if a run has not finished. If `store.seen` is set, runs that no longer meet its condition are kept.
  */
 export async function deleteRuns(store: RunStore, jobs: readonly StoredQueueJob[]): Promise<number> {
   const { port, queue } = store;

@@ -64,17 +64,19 @@ export interface WorkflowRunPage<I = unknown, R = unknown> {
 export interface RunQuery {
   readonly terms: readonly string[];
   readonly phase?: JobPhase | undefined;
-  /** With the phase `open`: the state that the run's job must have. */
+  /** If set, only runs whose job has this state match. It is set only if `phase` is `open`. */
   readonly state?: QueueJobState | undefined;
   readonly idPrefix?: string | undefined;
   /** Exclusive bounds on a run's position in the index, which begins with its start time. See `JobIndexRange`. */
   readonly after?: string | undefined;
   readonly before?: string | undefined;
-  /** If set, only finished and stuck runs match. */
+  /**
+   * If set, only runs that finished or became stuck in this time range match. `{}` matches all finished and stuck runs.
+   */
   readonly finished?: Omit<FinishRange, 'isEarliestFirst'> | undefined;
   /** Whether the runs are sorted by the time at which they finished. It requires `finished`. */
   readonly isByFinish?: boolean | undefined;
-  /** With `isByFinish`: the `finishPositionOf` of the last run returned. Only the runs after it match. */
+  /** For paging with `isByFinish`: only runs sorted after this `finishPositionOf()` value match. */
   readonly lastFinish?: string | undefined;
   /** Whether the latest run comes first. */
   readonly isReversed: boolean;

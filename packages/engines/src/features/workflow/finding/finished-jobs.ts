@@ -13,7 +13,10 @@ const GROWTH = 4;
 export const finishPositionOf = ({ finishedAtMs, index }: StoredQueueJob): string =>
   timeDigits(finishedAtMs!) + index!.position;
 
-/** Whether a result of `finishPositionOf` follows the query's `lastFinish`. */
+/**
+ * Whether `position`, from `finishPositionOf()`, comes after `lastFinish` in the query's order. Always true if
+ * `lastFinish` is not set.
+ */
 export const follows = ({ lastFinish, isReversed }: RunQuery, position: string): boolean =>
   lastFinish === undefined || (isReversed ? position < lastFinish : position > lastFinish);
 
@@ -36,7 +39,10 @@ interface Source {
   readonly state: FinishedJobState;
   limit: number;
   cursor: string | undefined;
-  /** The `progressOf` value of the last job that was read, or infinity once all have been read. */
+  /**
+   * The finish time of the last job that was read, negated if the latest jobs come first, so that it never decreases.
+   * It is infinity once all jobs in this state have been read.
+   */
   reached: number;
 }
 
@@ -71,8 +77,8 @@ export async function* finishedJobs(
   for (let reached = -Infinity; reached < Infinity;) {
     await Promise.all(sources.filter((source) => source.reached === reached).map(readPage));
     reached = Math.min(...sources.map((source) => source.reached));
-    // Stores order the jobs of one millisecond differently. So the jobs of the last millisecond read are held back
-    // until all of them are known and can be sorted.
+    // Jobs that finished in the same millisecond come in an order that depends on the store, and may span pages. So a
+    // job stays in `held` until every source has been read past its finish time, and is only then sorted.
     const ready = held.filter(({ job, position }) => progressOf(job) < reached && follows(query, position));
     held = held.filter(({ job }) => progressOf(job) >= reached);
     ready.sort((a, b) => (a.position < b.position === query.isReversed ? 1 : -1));

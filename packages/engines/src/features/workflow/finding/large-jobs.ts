@@ -1,7 +1,7 @@
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import type { RunStore } from '../storage/run-store.ts';
 
-/** Bounds the size of a read, because each job may have more than a megabyte. */
+/** The most jobs that one request reads in full. It is small, because each job may exceed a megabyte. */
 const LARGE_JOBS_PER_READ = 25;
 
 /**

@@ -73,10 +73,11 @@ const countsOf = async (count: (state: WorkflowRunState) => number | Promise<num
   Object.fromEntries(await Promise.all(RUN_STATES.map(async (state) => [state, await count(state)])));
 
 /**
- * Counts all runs of a workflow by state, given the counts of their jobs by state.
+ * Counts all runs of a workflow by state. `jobs` has the number of jobs in each job state. Failed, cancelled and
+ * terminated runs share the job state `cancelled`, so they are counted in the index, up to `limit`.
  *
- * @param send The method of `store` that sends the requests. A listing of many workflows passes `request`. It limits
- * its own concurrency, and the limiter in `call` would keep its requests from being merged.
+ * @param send The method of `store` that sends the requests. `call` goes through a concurrency limiter, which keeps
+ * requests from being batched. A caller that limits its own concurrency passes `request` instead.
  */
 export async function countAll(
   store: RunStore,
@@ -116,8 +117,8 @@ export async function countRuns(store: RunStore, query: RunQuery, limit: number)
 }
 
 /**
- * Yields the jobs with the ids in `left`, in groups. An earlier query has matched and ordered these ids, so only the
- * phase and `store.isSeen` are checked again.
+ * Yields the jobs with the ids in `left`, in groups, and empties `left`. The ids come from an earlier search with the
+ * same query. Jobs that have since left the query's `phase`, or no longer pass `store.isSeen`, are skipped.
  */
 async function* seenGroups(
   store: RunStore,
@@ -153,9 +154,11 @@ export async function* groupsOf(store: RunStore, wanted: RunQuery): AsyncGenerat
 export const runIdOf = (job: StoredQueueJob): string => (JSON.parse(job.data) as { id?: string } | null)?.id ?? job.id;
 
 /**
- * Calls `change` for each matching run, and returns how many calls returned true. The runs of one key are changed one
- * after another, in the order of the query. There is one exception when going newest first: a run that has never been
- * claimed, and is queued behind an older run of its key, is changed without waiting.
+ * Calls `change` for each matching run, and returns how many calls returned true. Runs with the same key are changed
+ * one after another, in the query's order. Other runs are changed concurrently.
+ *
+ * If the query lists the newest first, a run that has never been claimed and has an older run of its key in the same
+ * group is also changed concurrently.
  */
 export async function changeAll(
   store: RunStore,

@@ -13,13 +13,14 @@ import { ANY_RUN, idTerm, isAmbiguous } from './terms.ts';
 
 const PAGE_MAX = 1000;
 /**
- * The store does not list the runs of a state such as `queued` by start time. If there are fewer than this, they are
- * all read and sorted in memory.
+ * The limit for sorting the runs of one state in memory. The store cannot list the queued, running or waiting runs by
+ * start time. If the requested state has fewer runs than this, a search reads them all and sorts them.
  */
 const UNORDERED_MAX = 10_000;
 /**
- * Like `UNORDERED_MAX`, for the other lists that are sorted in memory, such as the runs with an id prefix. It is
- * higher, because those runs are often all old, and an ordered list would reach them only after many other runs.
+ * The limit for sorting other lists of runs in memory, such as all runs with an id prefix. It is higher than
+ * `UNORDERED_MAX`, because such runs are often all old. A scan from the newest run would reach them only after reading
+ * many others.
  */
 const SORTED_MAX = 120_000;
 const SORTED_PAGE = 200;
@@ -56,14 +57,16 @@ function readOrdered(store: RunStore, query: RunQuery, limit: number): Promise<C
 }
 
 /**
- * Reads the lists that the store cannot return in the query's order: by id prefix, finish time and state. Returns those
- * with fewer than `size` jobs, sorted.
+ * Returns one sorted list of index positions for each of the query's conditions `idPrefix`, `finished` and `state`. The
+ * store cannot sort these lists, so each is read whole. A list is left out if it has `size` jobs or more, or reaches
+ * the limit for sorting in memory.
  */
 async function readUnordered(store: RunStore, query: RunQuery, size: number): Promise<(readonly string[])[]> {
   const { port, queue } = store;
   const { idPrefix, state, finished, isReversed } = query;
   const whole = async (max: number, read: (limit: number) => Promise<readonly string[]>): Promise<string[][]> => {
-    // `size` grows by `GROWTH` per round, so an earlier round has already read `max` jobs and found the list too long.
+    // `search` multiplies `size` by `GROWTH` between calls. At this size, an earlier call has already read `max` jobs
+    // and found the list too long, so do not read it again.
     if (size >= max * GROWTH) return [];
     const limit = Math.min(size, max);
     const all = await read(limit);
@@ -122,7 +125,10 @@ async function matchesAt(
   return positions.flatMap((position) => byPosition.get(position) ?? []).filter((job) => matches(query, job));
 }
 
-/** Returns the shortest list among the query's conditions, or undefined if none has fewer than `limit` jobs. */
+/**
+ * Returns the index positions of the jobs that meet the query's most selective condition, not counting `finished`.
+ * Returns undefined if every condition has too many jobs to read within `limit`.
+ */
 async function shortestList(store: RunStore, query: RunQuery, limit: number): Promise<readonly string[] | undefined> {
   const [ordered, unordered] = await Promise.all([
     Promise.all(readOrdered(store, query, limit)),
@@ -162,8 +168,9 @@ async function* sortedByFinish(
 }
 
 /**
- * Yields the matching jobs by finish time. It starts by checking all finished jobs in that order. Once it has read
- * about as many jobs as another condition's whole list has, it switches to sorting that list.
+ * Yields the matching jobs, sorted by finish time. It scans the finished jobs in that order and filters them. As the
+ * scan gets longer, it checks whether one condition of the query, such as a tag, selects fewer than `GROWTH` times the
+ * jobs scanned so far. If so, it reads and sorts that condition's jobs instead.
  */
 async function* searchByFinish(
   store: RunStore,

@@ -16,7 +16,10 @@ export class SeenRuns extends WorkflowRuns {
     super(context, name, REQUEST_TIMEOUT_MS, undefined, seen);
   }
 
-  /** Yields the job ids of the seen runs that match a filter, newest first. */
+  /**
+   * Yields pages of the job ids of the runs that both `seen` and `filter` select, newest first. If `filter` has no
+   * state, it covers only unfinished runs, and the stuck ones come last.
+   */
   async *ids(filter: WorkflowRunFilter): AsyncGenerator<readonly string[], void> {
     const { store } = this;
     await store.context.state(Backfills).ensure(store);
@@ -26,7 +29,7 @@ export class SeenRuns extends WorkflowRuns {
         yield jobs.filter((job) => store.isSeen(job)).map(({ id }) => id);
   }
 
-  /** Deletes the seen runs that match a filter, in groups. Yields the number deleted in each group. */
+  /** Deletes the runs that both `seen` and `filter` select, in groups. Yields the number deleted in each group. */
   async *deleteAll(filter: WorkflowRunFilter): AsyncGenerator<number, void> {
     for await (const group of groupsOf(this.store, queryOf(filter))) yield await deleteRuns(this.store, group);
   }

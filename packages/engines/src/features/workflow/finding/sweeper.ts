@@ -12,7 +12,10 @@ import { groupsOf } from './queries.ts';
 import { PARENT_PREFIX } from './terms.ts';
 
 const FINISHED = ['completed', 'failed', 'cancelled', 'terminated'] as const;
-/** The pause after a pass is at least this fraction of `keepMs`, and this multiple of the time that the pass took. */
+/**
+ * The pause between two passes that delete expired runs. It is the largest of `minMs`, `fraction` times `keepMs`, and
+ * `multiple` times the duration of the previous pass.
+ */
 const PAUSE = { fraction: 0.01, multiple: 10, minMs: 1000 };
 const RETRY_MS = 10_000;
 
@@ -34,8 +37,8 @@ export class RunSweeper implements Sweeper {
 
   async sweep(keepMs: number): Promise<void> {
     const { clock } = this.#store.context.env;
-    // If no run was a child at `#childlessAt`, any child is younger than that. So the store can safely delete by age
-    // for another half of `keepMs`.
+    // While `isActive` is false, the store deletes runs by age alone, which is unsafe for child runs. This workflow had
+    // no child runs at `#childlessAt`, so none can expire until `keepMs` later. Stay inactive for half that time.
     this.isActive = clock.monotonic() >= this.#childlessAt + keepMs / 2;
     if (clock.monotonic() < this.dueAt) return;
     try {
@@ -88,7 +91,8 @@ async function neededChildren({ context }: RunStore, jobs: readonly StoredQueueJ
     for await (const parent of withValues(store, parents)) {
       const { restart } = JSON.parse(parent.data) as RunData;
       for (const { job, epoch = 0 } of byParent.get(parent.id)!) {
-        // The child is not current if a later run has reused the parent's id, or the parent has restarted since.
+        // `isCurrent` is false if the parent's id now belongs to a newer run, or if the parent has restarted since it
+        // started this child.
         const isCurrent = parent.addedAtMs <= job.addedAtMs && epoch >= (restart?.epoch ?? 0);
         // A completed child of a completed parent is not needed. A redrive takes its result from the parent's journal,
         // or starts a new child.

@@ -28,9 +28,12 @@ export const PARENT_PREFIX = 'parent:';
 export const parentTerm = (workflow: string, id: string): string =>
   PARENT_PREFIX + fingerprintOf([`${workflow}/${id}`]).slice(0, 32);
 
-/** The term of a run's id. The term of a prefix of the id is a prefix of this term, which `idPrefix` relies on. */
+/**
+ * Returns the index term for a run's id, or for a prefix of it. If an id starts with a prefix, its term starts with the
+ * prefix's term. The `idPrefix` filter relies on that.
+ */
 export const idTerm = (id: string): string => `id:${escaped(id).slice(0, KEPT_LENGTH)}`;
-/** Whether an id prefix is too long for a term. A search can then also find ids that do not start with it. */
+/** Whether `idTerm` truncates this id prefix. A search for the term can then also find ids without the prefix. */
 export const isAmbiguous = (prefix: string): boolean => escaped(prefix).length > KEPT_LENGTH;
 
 export interface IndexedRun {

@@ -2,12 +2,15 @@
 import type { WorkflowCallId } from '@quorate/patterns/workflow';
 import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
 
-/** The source of chunks: one execution of a step's callback. */
+/** Identifies the attempt of a step that has emitted some output chunks. */
 export interface OutputSource {
   readonly call: WorkflowCallId;
   readonly key: string;
   readonly attempt: number;
-  /** Set for a marker instead of a real execution. Its single empty chunk withdraws the step's earlier chunks. */
+  /**
+   * Set if this source is not a real attempt, but a marker with one empty chunk. The marker tells readers to discard
+   * the step's earlier chunks.
+   */
   readonly isReset?: true | undefined;
 }
 
@@ -34,11 +37,17 @@ export interface OutputRecord {
   readonly id: string;
   /** The `id` of the record before it. */
   readonly follows?: string | undefined;
-  /** The positions at which older records can be dropped. The first is that of the oldest record that is kept. */
+  /**
+   * The points at which the output can be trimmed, oldest first. Trimming drops all records before a mark. The first
+   * mark is at the oldest record that is still kept.
+   */
   readonly marks: readonly OutputMark[];
   /** The total size of the records before it. */
   readonly bytesBefore: number;
-  /** The latest source of each unfinished step that has emitted chunks earlier, but has none in this record. */
+  /**
+   * The unfinished steps that have chunks in earlier records but none in this one, each with the latest attempt that
+   * emitted chunks.
+   */
   readonly open: readonly OutputSource[];
   readonly parts: readonly OutputPart[];
 }

@@ -1,4 +1,7 @@
-/** Batches the requests for the outputs of one workflow's runs. All writers and readers in a coordinator share it. */
+/**
+ * Reads, appends to and watches the outputs of one workflow's runs. All writers and readers of a `RunStore` share one
+ * `OutputStore`, so that their requests are batched.
+ */
 import { Batcher } from '@quorate/env/async';
 import { Instant } from '@quorate/patterns/base';
 import type { OutputWrite } from '../../../ports/journal-store.ts';
@@ -22,8 +25,8 @@ export function outputStoreOf(runs: RunStore): OutputStore {
 
 export class OutputStore {
   /**
-   * A counter that rises when a run may have finished. It is used only with an in-process backend, where subscribing to
-   * the endings of jobs costs nothing.
+   * Counts the notifications that some run of this workflow may have finished. When it changes, readers check the state
+   * of their run. It rises only with an in-process backend, where subscribing to the notifications is free.
    */
   endings = 0;
   readonly #runs: RunStore;
@@ -65,7 +68,7 @@ export class OutputStore {
     return this.#appends.add({ ...write, ttlMs }, write.record.length);
   }
 
-  /** Reads the records that are kept from a position on. -1 asks for the last one. */
+  /** Reads a page of the output of job `id`, from the position `from`. If `from` is -1, it reads the last record. */
   read(id: string, from: number): Promise<Records> {
     return this.#reads.add({ id, from });
   }

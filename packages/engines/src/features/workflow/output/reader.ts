@@ -24,7 +24,7 @@ export interface WorkflowOutputOptions {
 
 /** One value that a step has passed to `emit()`. */
 export interface WorkflowChunk<T = unknown> {
-  /** Pass it as `after` to continue behind this chunk, in any process. It is short ASCII text. */
+  /** The chunk's position in the output, as short ASCII text. Pass it as `after` to resume after it, in any process. */
   readonly position: string;
   /** The value, or an empty string with `isReset`. */
   readonly value: T | '';
@@ -46,8 +46,9 @@ export interface WorkflowChunk<T = unknown> {
 }
 
 /**
- * The poll interval of a reader: this fraction of the time since its last chunk, from `minMs` to `maxMs`. It is rounded
- * down to a power of two, and polls happen at its multiples, so that the readers of a process poll together.
+ * Sets how often a reader polls for output. The interval is `fraction` times the time since the last chunk, clamped
+ * between `minMs` and `maxMs`. It is rounded down to a power of two, and polls happen at multiples of the interval, so
+ * that the readers of a process poll together.
  */
 const POLLING = { fraction: 1 / 8, minMs: 16, maxMs: 256 };
 /**
@@ -91,7 +92,10 @@ class Reader<T> {
   #place: OutputPlace | undefined;
   /** Whether the next read includes the record of `#place` again, to check that the store still has that record. */
   #overlaps = true;
-  /** Set if a read has found the output empty. The reader then must not miss any chunk, not even the first. */
+  /**
+   * Set if a read has found the output empty. The reader must then get the output from its very first chunk, and throws
+   * if that chunk has already been dropped.
+   */
   #hasSeenEmpty = false;
   #isWoken = false;
 

@@ -20,12 +20,17 @@ const WRITE = new Operation('workflow.output');
 
 /** The limit of a chunk once it is encoded. */
 const CHUNK_MAX_BYTES = 720 * 1024;
-/** Chunks share a record up to this size. Each new part of a record adds `PART_BYTES` plus its step's name. */
+/**
+ * Chunks are combined into one record up to this size. Each group of consecutive chunks from one attempt also counts
+ * `PART_BYTES` and the size of the step's name.
+ */
 const RECORD_BYTES = 2 ** 17;
 const PART_BYTES = 150;
 /** When the output exceeds `outputMaxBytes`, its oldest records are dropped in units of 1/`MARKS` of that limit. */
 const MARKS = 8;
-/** The most sources in a record's `open` list. It bounds the record's size, because a name can have 512 bytes. */
+/**
+ * The most steps listed in `OutputRecord.open`. This bounds a record's size, because each step name can have 512 bytes.
+ */
 const OPEN_MAX = 100;
 /** Chunks that wait to be written may exceed `outputMaxBytes` by this much. */
 const BACKLOG_BYTES = 32 * 2 ** 20;
@@ -39,7 +44,10 @@ export interface WritingRun extends ClaimedRun {
 }
 
 interface Emitter extends OutputSource {
-  /** The attempt number that readers see. It may rise until the first chunk is written, which sets `isNumbered`. */
+  /**
+   * The attempt number that readers see. `#textOf` may raise it when the attempt's first chunk is written, and then
+   * sets `isNumbered`.
+   */
   attempt: number;
   isNumbered: boolean;
   count: number;
@@ -71,7 +79,7 @@ export class OutputWriter {
   readonly #track: (work: Promise<unknown>) => void;
   /** The latest source of each step that has not ended, by call. */
   readonly #sources = new Map<string, OutputSource>();
-  /** The calls that have been able to emit chunks under this claim, and whose result has not been recorded. */
+  /** The keys of the calls that have emitted chunks under this claim, and have not recorded a result yet. */
   readonly #unconfirmed = new Set<string>();
   /** How the latest attempt of each call has ended under this claim. */
   readonly #endings = new Map<string, CallEntry['kind']>();
@@ -86,7 +94,10 @@ export class OutputWriter {
   /** Settles when all writes so far have. After a failure, all later ones fail too. */
   #written: Promise<void> = Promise.resolve();
 
-  /** @param track Keeps the run claimed until a write has ended. If the write fails, it ends the claim. */
+  /**
+   * @param track Called with the promise of each write. It must keep the run claimed until the promise settles, and end
+   * the claim if the promise rejects.
+   */
   constructor(run: WritingRun, track: (work: Promise<unknown>) => void) {
     this.#run = run;
     this.#store = outputStoreOf(run.store);
@@ -109,9 +120,11 @@ export class OutputWriter {
   }
 
   /**
-   * Call this for each journal entry of a step. Once a result is recorded, it checks that the step's chunks are stored,
-   * and writes any missing ones again. A failover can lose chunks but keep the claim. The journal then accepts the
-   * result, so the step would never emit them again.
+   * Remembers how a step's attempt has ended. Call it for each journal entry of a step, with the promise of that
+   * entry's write as `recorded`.
+   *
+   * On some backends, a failover can lose a step's chunks while the claim stays valid. Once the step's result is
+   * recorded, the step never emits them again. So after a result, this method rewrites any chunks that are missing.
    */
   confirm({ call, kind }: CallEntry, recorded: Promise<void>): void {
     if (kind !== 'running' && kind !== 'waiting') this.#endings.set(workflowCallKey(call), kind);
@@ -128,17 +141,21 @@ export class OutputWriter {
     });
   }
 
-  /** Withdraws the chunks of a step's previous attempt. Call it after `load()` if the new attempt has emitted none. */
+  /**
+   * Tells readers to discard the chunks of a step's previous attempt. Call it when a new attempt has ended without
+   * emitting any chunk. `load()` must have finished.
+   */
   async supersede(call: WorkflowCallId): Promise<void> {
     const source = this.#sources.get(workflowCallKey(call));
     if (source !== undefined && this.#isCurrent(source)) await this.#reset([source]);
   }
 
   /**
-   * Call this before the claim ends. It withdraws the chunks of interrupted attempts, which the next claim would not
-   * know of. It also withdraws those of steps that have failed or were cancelled.
+   * Finishes the pending writes, and ignores further chunks. Call it before the claim ends. It also tells readers to
+   * discard the chunks of interrupted attempts, and those of steps that have failed or were cancelled.
    *
-   * @param hasFailed Whether the run has failed or was cancelled. The chunks of failed and cancelled steps then stay.
+   * @param hasFailed Whether the whole run has failed or was cancelled. If so, the chunks of failed and cancelled steps
+   * are kept.
    */
   async close(hasFailed: boolean): Promise<void> {
     const { kernel, journal } = this.#run;
@@ -154,7 +171,9 @@ export class OutputWriter {
     await this.#reset([...this.#sources.values()].filter((source) => isStale(source) && this.#isCurrent(source)));
   }
 
-  /** Withdraws the chunks of the steps that a redrive does not keep. It is safe to call again. */
+  /**
+   * Tells readers to discard the chunks of the steps that the redrive plan `planned` does not keep. It is idempotent.
+   */
   async forget(planned: readonly CallWithEpoch[]): Promise<void> {
     const { definition, data, journal, jobId } = this.#run;
     const steps = planned.filter(({ id, action }) => id.type === 'step' && action !== 'keep');
@@ -281,8 +300,8 @@ export class OutputWriter {
   #textOf({ emitter, index, texts }: PendingPart): string {
     const { call, key, isReset } = emitter;
     if (!emitter.isNumbered) {
-      // The attempt after a crash has the same number as the crashed one. Raise it, so that readers can tell them
-      // apart.
+      // An attempt that is repeated after a crash has the same number as the crashed attempt. Raise the number in the
+      // output, so that readers can tell their chunks apart.
       const earlier = this.#sources.get(workflowCallKey(call));
       if (earlier?.key === key && !isReset) emitter.attempt = Math.max(emitter.attempt, earlier.attempt + 1);
       emitter.isNumbered = true;
@@ -296,8 +315,8 @@ export class OutputWriter {
   }
 
   #openBeside(parts: readonly PendingPart[]): OutputSource[] {
-    // Forget the sources of finished steps, unless this record has only withdrawals. A redrive writes those before the
-    // function has made its calls, when every step would look finished.
+    // Remove the steps that have succeeded from `#sources`. Skip this if `parts` has only reset markers: a redrive
+    // writes those before the function has made any call, so every step would wrongly look finished.
     const isRunning = parts.some(({ emitter }) => !emitter.isReset);
     for (const [name, { call }] of isRunning ? this.#sources : [])
       if (!this.#run.kernel.isOpen(call) && !this.#isUnsuccessful(call)) this.#sources.delete(name);
@@ -331,8 +350,9 @@ export class OutputWriter {
 }
 
 /**
- * Returns the marks for a new record. Old marks are removed until the output from the first mark on fits into
- * `maxBytes`. The records before the first mark are then dropped.
+ * Returns the marks for a new record of `newBytes`. A mark is a position at which the output can be trimmed. A mark is
+ * added about every `maxBytes / MARKS` bytes. The oldest marks are removed until the output after the first mark fits
+ * into `maxBytes`. The caller drops the records before that mark.
  */
 function marksFor({ position, sizeBytes, marks }: Tail, newBytes: number, maxBytes: number): OutputMark[] {
   const endBytes = sizeBytes + newBytes;

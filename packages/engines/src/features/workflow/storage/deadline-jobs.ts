@@ -52,7 +52,7 @@ export class DeadlineTimers {
     this.#removals = new Batcher({ ...BATCH, concurrentMax: 2, send });
   }
 
-  /** Adds the timers of those runs that need one. */
+  /** Adds a delayed job that enforces the deadline for each of `runs` that has both a key and a deadline. */
   async add(runs: readonly Run[], tx?: unknown): Promise<void> {
     const timers = runs.flatMap((run) => this.#timerOf(run) ?? []);
     if (timers.length === 0) return;
@@ -66,10 +66,10 @@ export class DeadlineTimers {
   }
 
   /**
-   * Removes the timer of a run. Never rejects, because a leftover timer has no effect when it fires.
+   * Removes the deadline timer of `run`, if it has one. Never rejects, because a leftover timer has no effect.
    *
-   * @param stored The payload of the run that already exists with this id. If that run has the same timer, the timer is
-   * not removed.
+   * @param stored Set if `run` was not added because its id was in use: the payload of the existing run. If both runs
+   * have the same timer, the timer is kept.
    */
   async remove(run: Run, stored?: string): Promise<void> {
     const id = this.#timerOf(run)?.id;

@@ -43,11 +43,11 @@ interface InboxIndex {
   /** The position after the last indexed record. */
   end: number;
   /**
-   * The digest of the last indexed record. It detects an outdated index: after a failover, or in a later run with the
-   * same id, a different record has that position.
+   * The digest of the inbox record at `end - 1`. If the stored record no longer has this digest, the index is outdated.
+   * That happens after a failover, or when a later run reuses the id.
    */
   last: string | undefined;
-  /** For each signal with a `dedupeKey`: its digest, the position of its record, and a space. */
+  /** Maps signals with a `dedupeKey` to the positions of their inbox records, as `<digest><position> ` for each. */
   positions: string;
 }
 
@@ -108,7 +108,7 @@ export class FirstSignals {
     let position = known === undefined ? 0 : Math.min(known.end - 1, ...wanted.map((each) => positionIn(known, each)));
     for (;;) {
       const { records, isComplete } = await page(id, position);
-      // A restart drops records, so a page counts only if the generation is still the same afterwards.
+      // A restart drops inbox records. So read the run's payload after each page, and start over if it has restarted.
       const data = await dataOf(id);
       if (data.restart?.id !== index.restartId || contradicts(index, position, records, isComplete)) {
         index = emptyIndex(data);
@@ -146,7 +146,10 @@ function positionIn({ positions }: InboxIndex, signal: Signal): number {
   return at < 0 ? Number.POSITIVE_INFINITY : Number(positions.slice(at + digest.length, positions.indexOf(' ', at)));
 }
 
-/** Whether a page shows that the last record of the index is no longer stored. */
+/**
+ * Whether `records`, a page of the inbox from position `from`, shows that an `InboxIndex` is outdated. That is the case
+ * if the last indexed record is missing or has changed.
+ */
 function contradicts(
   { end, last }: InboxIndex,
   from: number,

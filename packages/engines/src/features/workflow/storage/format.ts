@@ -30,7 +30,7 @@ import { type JobOptionsFor, jobOptionsFor } from '../../queue-jobs/job-options.
 import { VALUE_MAX_BYTES as JOB_MAX_BYTES, newJob } from '../../queue-jobs/new-jobs.ts';
 import { checkTags, termsOf } from '../finding/terms.ts';
 
-/** The format of new runs. A worker leaves a run with a later format to a newer release. */
+/** The storage format version of new runs. A worker does not execute a run whose format version is higher. */
 export const FORMAT = 3;
 
 /** The queue in which steps wait for their limits. */
@@ -43,13 +43,13 @@ export type Entry = WorkflowEntry<ErrorDetails>;
 export type Signal = Extract<WorkflowMessage<ErrorDetails>, { kind: 'signal' }> & {
   /** Identifies the value of a signal with a `dedupeKey`. Earlier releases omitted it. */
   readonly fingerprint?: string | undefined;
-  /** Set if the signal was sent with `startWith`. The codec applies to this field. */
+  /** Set if the signal was sent with `startWith`. It is encoded with the application's codec when it is stored. */
   readonly start?: SignalStart | undefined;
   /** Set if it was sent with `startWith` after the function had ended. It then belongs to the next run. */
   readonly isLate?: true | undefined;
   /**
-   * Set together with `wait`, which addresses the signal to one particular `receive` call. It identifies the generation
-   * that made that call (see `generationOf`). Any other generation ignores the signal.
+   * The `generationOf()` value of the generation that this signal is meant for. Other generations ignore the signal. It
+   * is set only together with `wait`, which addresses the signal to one particular `receive` call.
    */
   readonly generation?: string | undefined;
 };
@@ -83,7 +83,7 @@ export interface EventNotice {
   readonly atMs: number;
 }
 
-/** A journal note with the progress of a `waitFor` call's search through its stream. A match is an entry instead. */
+/** A journal note that records how far a `waitFor` call has searched its stream without finding a matching event. */
 export interface SearchNote {
   readonly kind: 'searched';
   /** The key of the call. */
@@ -91,7 +91,9 @@ export interface SearchNote {
   /** The call has no match up to this position. */
   readonly through: number;
   /**
-   * The waker, whose consumer group has this `epoch`, sends a notice for each event of the key after position `after`.
+   * The range of the stream that the call need not search itself. A stream consumer, the waker, sends the run an
+   * `EventNotice` for each event with the call's key after the position `after`. This holds only while the waker's
+   * consumer group has this `epoch`.
    */
   readonly coverage?: { readonly epoch: string; readonly after: number } | undefined;
   /**
@@ -107,8 +109,8 @@ export interface SearchNote {
 /** Which events the `waitFor` calls of earlier generations have received, so that no event is received twice. */
 export interface RememberedEvents {
   /**
-   * One item per topic: the digest of its name, stream and key, and then the fields of `Topic` in events/topic.ts.
-   * `taken` lists only positions above `floor`.
+   * One item for each combination of call name, stream and key. `digest` identifies the combination. The other elements
+   * are the fields of `Topic` in events/topic.ts, except that `taken` lists only positions above `floor`.
    */
   readonly topics: readonly (readonly [
     digest: string,
@@ -193,29 +195,36 @@ export interface Parent extends Partial<Epoch> {
   readonly id: string;
   readonly call: WorkflowCallId;
   /**
-   * `proof` names the parent's journal record that announced the child. `seen` is the length of the parent's inbox at
-   * that time, so the child's result cannot have an earlier position.
+   * `proof` identifies the record that the parent wrote to its journal before it started this child. `seen` is the
+   * length of the parent's inbox at that time, which is a lower bound for the position of the child's result.
    */
   readonly proof?: Proof | undefined;
   readonly seen?: number | undefined;
   /** The epoch of the parent's latest redrive when it started or continued the child. */
   readonly redrive?: number | undefined;
-  /** When the child's `delayMs` ends. The payload keeps this time, because reopening a job removes its delay. */
+  /**
+   * When the child's `delayMs` ends. It is stored here because the store drops a job's delay when it reopens the job,
+   * and the worker must then apply the delay itself.
+   */
   readonly dueMs?: number | undefined;
 }
 
 export interface Restart extends Epoch {
   /**
-   * The random id of this restart. Its copies of signals carry this id, so copies from failed attempts can be ignored.
+   * A random id of this restart. The restart copies unreceived signals for the next generation, and sets their
+   * `carriedBy` to this id. Copies with another id come from a failed attempt to restart, and are ignored.
    */
   readonly id: string;
-  /** Identifies the input that the run was started with. Earlier releases omitted it. The codec applies to it. */
+  /**
+   * The fingerprint of the input that the run was first started with, for comparing a repeated `start()`. It is encoded
+   * with the application's codec. Earlier releases of Quorate omitted it.
+   */
   readonly inputFingerprint?: string | undefined;
   /** The number of restarts so far. It is 0 for a run that has replaced another. */
   readonly count: number;
   /**
-   * The positions of this generation's first records in the journal and in the inbox. Entries refer to messages by
-   * their number, counted from that record of the inbox.
+   * The positions of this generation's first records in the journal and in the inbox. When a journal entry refers to a
+   * message by number, it counts messages from the record at `inbox`.
    */
   readonly journal: number;
   readonly inbox: number;
@@ -225,13 +234,20 @@ export interface Restart extends Epoch {
    */
   readonly keyed: string;
   readonly unkeyed: string;
-  /** The fingerprints of the last signals of `keyed`, in the same order. The codec applies to it. */
+  /**
+   * The concatenated fingerprints of the values of the last signals in `keyed`, in the same order. They reveal a
+   * `dedupeKey` that is reused with another value. The field is encoded with the application's codec.
+   */
   readonly fingerprints?: string | undefined;
   readonly events?: RememberedEvents | undefined;
-  /** The digests of received signals that the signal queue may deliver again. */
+  /**
+   * The digests of received signals that were sent in a transaction. Their jobs may still be in the signal queue and
+   * deliver them again. The run ignores those repeats.
+   */
   readonly relayed?: string | undefined;
   /**
-   * The digests of the signals that were copied for this generation. If there were many, only the first are included.
+   * The concatenated digests of the unreceived signals that the restart has copied for this generation, up to the first
+   * 1,000. The run ignores a sender's repeat of one of those signals.
    */
   readonly carried?: string | undefined;
   /** Set if this run has received a signal with `startWith`. */
@@ -279,14 +295,14 @@ export interface RunData {
    * A random value that tells the run from others that have had its id. Step keys derive from it. Missing in format 1.
    */
   readonly token?: string | undefined;
-  /** Set if the run has a key with one slot. */
+  /** Set if the run has a `key` whose runs execute one at a time. */
   readonly isOrdered?: true | undefined;
   /** The run's tags, omitted if it has none. */
   readonly tags?: readonly string[] | undefined;
-  /** The run that waits for this one, and its call. */
+  /** Set for a child run: its parent, and the parent's `wf.child()` call that started it. */
   readonly parent?: Parent | undefined;
   readonly origin?: Origin | undefined;
-  /** When the run is cancelled, and the `deadlineMs` from which that time follows. */
+  /** `atMs` is when the run is cancelled if it has not finished. `ms` is the `deadlineMs` it was started with. */
   readonly deadline?: { readonly atMs: number; readonly ms: number } | undefined;
   /**
    * Set if this run has replaced a finished run with its id, through `startWith`. The first worker drops the old run's
@@ -302,7 +318,7 @@ export interface RunData {
 export interface RunFailure {
   readonly state: 'failed' | 'cancelled';
   readonly error: ErrorDetails;
-  /** The proof of the cancellation message. Set only if the cancellation ended the run before any worker claimed it. */
+  /** The `proof` field of the message that cancelled the run. Set only if no worker had claimed the run yet. */
   readonly proof?: Proof | undefined;
 }
 
@@ -351,8 +367,9 @@ export function runJob(
 }
 
 /**
- * Returns the run id of the child that a call starts. In format 1, it is also the key of a step. It is unique for each
- * call even if `id` has slashes, because the workflow's name and the escaped name of the call have none.
+ * Returns the run id of the child that a call starts. Runs in format 1 also use the result as a step's idempotency key.
+ * The result is unique for each call even if `id` contains slashes, because `workflow` and the escaped call name
+ * contain none.
  */
 export function keyOf(workflow: string, id: string, { name, occurrence }: WorkflowCallId, epoch: number = 0): string {
   const segment = name.replace(/[%/~]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`);

@@ -11,7 +11,10 @@ import { type Message, messageKey, type Restart, type RunData, type Signal } fro
 
 /** This many signals with a `dedupeKey` are remembered across restarts. */
 const KEYED_MAX = 1000;
-/** This many signals without a `dedupeKey` are remembered. Only Quorate's own retries repeat those, within seconds. */
+/**
+ * This many signals without a `dedupeKey` are remembered across restarts. Few are enough, because such a signal is
+ * repeated only by Quorate's own retries, which happen within seconds.
+ */
 const UNKEYED_MAX = 200;
 const DIGEST_LENGTH = 12;
 const NO_FINGERPRINT = '-'.repeat(FINGERPRINT_LENGTH);
@@ -42,7 +45,10 @@ export const generationOf = ({ restart, token = '' }: Pick<RunData, 'restart' | 
 export const withFingerprint = (signal: Signal): Signal =>
   isKeyed(signal) ? { ...signal, fingerprint: contentFingerprint(undefined, signal.value) } : signal;
 
-/** Returns the digest of a signal. Its dot keeps a search from matching across two concatenated digests. */
+/**
+ * Returns a short hash of a signal's `messageKey`. It ends with a dot, so that a substring search in concatenated
+ * digests cannot match across two of them.
+ */
 export const digestOf = (signal: Signal): string => `${fingerprintOf([messageKey(signal)]).slice(0, DIGEST_LENGTH)}.`;
 
 /** Whether an earlier generation has received this signal. */
@@ -105,8 +111,9 @@ export function remembered(
 }
 
 /**
- * Whether a message is a copy of a signal that was not made for this generation. A worker that has lost the run may
- * post its copies at any time, even after a failover has lost their originals.
+ * Whether `message` is a signal that was copied by a restart other than the run's latest. A restart copies unreceived
+ * signals for the next generation. A worker that has lost its claim can still post such copies, and the run must ignore
+ * them.
  */
 export const isStrayCopy = ({ restart }: Generation, message: Message): boolean =>
   message.kind === 'signal' && message.carriedBy !== undefined && message.carriedBy !== restart?.id;
@@ -116,8 +123,9 @@ export const carriedDigests = (signals: readonly Signal[]): string | undefined =
   signals.slice(0, KEYED_MAX).map(digestOf).join('') || undefined;
 
 /**
- * Whether a signal is a sender's repeat of one that a restart has copied. The repeat can reach the inbox before the
- * copy. It must be ignored, so that the copies keep their original order.
+ * Whether a sender has repeated a signal that the latest restart has copied for this generation. The repeat can reach
+ * the inbox before the copy does. The run ignores the repeat, so that it receives the copied signals in their original
+ * order.
  */
 export const repeatsCopy = ({ restart }: Generation, signal: Signal): boolean =>
   signal.carriedBy === undefined && restart?.carried?.includes(digestOf(signal)) === true;

@@ -12,19 +12,18 @@ import { BATCH, RECORD_LENGTH } from './records.ts';
 export type PostResult = Exclude<InboxResult, 'locked' | 'behind'>;
 
 /**
- * Keeps a signal from overtaking signals that transactions have committed. If `queue` still has a job for the run, the
- * store refuses the write. The writer then calls `relay()` to deliver those signals, and writes again.
+ * An option that keeps a signal from overtaking signals sent in committed transactions. Those wait as jobs in `queue`.
+ * If `queue` has a job for the run, the store refuses the inbox write. `InboxWriter` then calls `relay()` to deliver
+ * the waiting signals, and writes again.
  */
 export type Behind = { readonly queue: string; relay(): Promise<void> } | undefined;
 
 export interface Post {
   readonly text: string;
   readonly isUrgent: boolean;
-  /**
-   * For the copy of a signal, the id of the restart that made it. Copies share a record only if this id is the same.
-   */
+  /** Set if a restart has copied this signal: the restart's id. Only posts with equal values can share a record. */
   readonly carriedBy?: string | undefined;
-  /** Set for a signal. Without `limits`, those that the run was started with apply. */
+  /** Set if the message is a signal. If `limits` is undefined, the limits stored in the run's payload apply. */
   readonly signal?:
     | { readonly limits: RunLimits | undefined; readonly isLate: boolean; readonly behind?: Behind }
     | undefined;
@@ -43,7 +42,10 @@ export interface InboxWriterOptions {
   limitsOf(id: string): Promise<RunLimits>;
 }
 
-/** A run records each signal again when it receives it, so signals may use only half of its limits. */
+/**
+ * Returns the limits on the number and total size of a run's signals. They are half of the run's limits, because each
+ * signal is stored twice: in the inbox, and in the journal once the run receives it.
+ */
 export const signalLimitsOf = ({
   entriesMax,
   sizeMaxBytes,
@@ -134,8 +136,8 @@ function nextRecord(pending: readonly Post[], countMax: number): readonly Post[]
 }
 
 /**
- * Counts the pending signals to refuse when the first does not fit into the inbox. The signals directly after it cannot
- * fit either, if they have the same limits and are at least as large.
+ * Returns how many signals at the start of `pending` to refuse, after the inbox was too full for the first. The count
+ * includes the directly following signals that have the same limits and are at least as large.
  */
 function countRefused(pending: readonly Post[]): number {
   const first = pending[0]!;

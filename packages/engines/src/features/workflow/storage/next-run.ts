@@ -21,9 +21,9 @@ export const hasReceivedStart = ({ restart }: Pick<RunData, 'restart'>, received
   restart?.hasReceivedStart === true || received.some(({ start }) => start !== undefined);
 
 /**
- * Returns how many of the run's signals are still jobs of the signal queue, or 0 if it has received none from there. A
- * worker can relay a signal early, and the signal's job then delivers it again. So the next generation must remember at
- * least this many signals, to ignore those repeats.
+ * Counts the run's unfinished jobs in the signal queue, which holds the signals sent in transactions. Returns 0 if the
+ * run has received no such signal. A signal can reach the inbox before its job is handled, and the job then delivers it
+ * again. So the next generation must remember at least this many signals, to ignore the repeats.
  */
 export async function countRelays(
   store: RunStore,
@@ -45,14 +45,14 @@ export const copyFor = (restartId: string, { isLate: _isLate, ...signal }: Signa
 
 export interface Succession extends Pick<Restart, 'id' | 'journal' | 'inbox' | 'carried'> {
   readonly code: RunCode;
-  /** The first signal that the next run gets. Its input starts that run. */
+  /** The `startWith` signal whose `start.input` becomes the input of the next run. */
   readonly first: Signal;
-  /** The signals that the next run does not get. It ignores their repeats. */
+  /** The signals that belong to the earlier run. The next run does not get them, and ignores repeats of them. */
   readonly ended: readonly Signal[];
   readonly relaysPending: number;
   /**
-   * The events that the earlier run has received. The next run sees events from the time of its first signal, which may
-   * be earlier, and must not receive these again.
+   * The stream events that the earlier run has received. The next run sees all events since `first` was sent, which can
+   * include some of these. It must not receive them again.
    */
   readonly events: EventMarks;
   readonly replacing?: RunData['replacing'];
@@ -78,8 +78,8 @@ export function nextRunText(
     id: before.id,
     ...code,
     input,
-    // The token is kept, because the addresses of replies derive from it, and a repeated request must find its reply.
-    // The steps still get new keys, because the epoch changes.
+    // Keep the earlier run's token. The storage key of a reply derives from the token, and a repeated `request()` must
+    // find its earlier reply. Steps still get new idempotency keys, because `restart.epoch` changes.
     token: before.token ?? id,
     isOrdered: before.isOrdered,
     tags: before.tags,

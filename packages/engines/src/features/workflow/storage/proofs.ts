@@ -18,7 +18,8 @@ export const digestOf = (jobId: string, position: number, record: string): strin
   fingerprintOf([`${jobId} ${position} ${JSON.stringify(JSON.parse(record))}`]).slice(0, 16);
 
 /**
- * Whether the journal record that a proof names is stored. Call this only after reading the write that has the proof.
+ * Whether the journal record that `proof` identifies is stored. Call this only after reading the message or job that
+ * carries the proof.
  */
 export async function isProven(context: Context<unknown>, proof: Proof): Promise<boolean> {
   const { workflow, jobId, position, digest } = proof;
@@ -28,8 +29,11 @@ export async function isProven(context: Context<unknown>, proof: Proof): Promise
 }
 
 /**
- * The state of the record that a proof names. It is `lost` if a failover has lost it. It is `gone` if a restart has
- * dropped it or its run has been deleted, so it is unknown whether it was lost before.
+ * The state of the journal record that a `Proof` identifies.
+ *
+ * - `stored`: the record exists.
+ * - `lost`: a failover has lost the record.
+ * - `gone`: a restart or the deletion of its run has removed that part of the journal, so its fate is unknown.
  */
 export type ProofState = 'stored' | 'lost' | 'gone';
 
@@ -44,14 +48,14 @@ export const isLost = async (context: Context<unknown>, proof: Proof): Promise<b
   (await stateOf(context, proof)) === 'lost';
 
 /**
- * Checks the proofs with which parents have started their children. Children that were started together name the same
- * record, so those that a worker claims together share one check.
+ * Checks that the journal record in which a parent announced a child is still stored. Children that were started
+ * together have a proof of the same record, so simultaneous checks of one proof share a read.
  */
 export class ParentChecks {
   readonly #context: Context<unknown>;
   /**
-   * The checks that have not begun, by the digest of their proof. A check that has begun is not shared, because its
-   * read could be older than the start of a later child.
+   * The checks that have not sent their read yet, by the digest of their proof. Only these can be shared. A read that
+   * is already in flight could show the journal as it was before another child was started.
    */
   readonly #waiting = new Map<string, Promise<ProofState>>();
 

@@ -21,7 +21,8 @@ type Reader = (id: string, from: number) => AsyncIterable<string>;
 export class Receipts {
   readonly #read: Reader;
   /**
-   * The last known length of each inbox, by job id. Without it, each of many children would read all earlier results.
+   * The last known length of each inbox, by job id. A child looks for its posted result in its parent's inbox from this
+   * position on. Otherwise each child would read the results of all earlier children.
    */
   readonly #lengths = new LruMap<number>(INBOXES_MAX);
   readonly #checks: Batcher<Receipt, boolean>;

@@ -25,13 +25,16 @@ export type Reply = (Outcome | { readonly kind: 'unanswered' }) & Pick<Signal, '
 const prefixOf = (jobId: string): string => `workflow-replies/${jobId}/`;
 
 /**
- * Returns the `replyTo` address of a request. It derives from the run's token, so a run with another token gets a
- * different address, even if it has the same id.
+ * Returns the `replyTo` of a request, which is part of the key under which its reply is stored. It derives from the
+ * run's `token`, so that two runs with the same id but different tokens do not share replies.
  */
 export const replyAddressOf = (token: string | undefined, signal: Signal): string =>
   fingerprintOf([`${token} ${messageKey(signal)}`]).slice(0, 24);
 
-/** Returns where a worker reports that the schema has rejected a signal, if its sender wants to know. */
+/**
+ * Returns the reply address at which a worker stores the error if `signal` fails schema validation. Only requests and
+ * signals from an operator have such an address.
+ */
 export const rejectionAddressOf = (signal: Signal): string | undefined =>
   signal.replyTo ?? (signal.id.startsWith(OPERATOR_ID) ? replyAddressOf(undefined, signal) : undefined);
 
@@ -50,7 +53,7 @@ export async function rejectionsOf(
   return rejections;
 }
 
-/** The replies of one coordinator. */
+/** Stores, reads and deletes the replies to workflow requests. Each `Coordinator` has one instance. */
 export class Replies {
   readonly #context: Context<unknown>;
   /** The callers in this process that wait for a reply, by its key. */
@@ -91,7 +94,7 @@ export class Replies {
     return { reply, remove: () => backend.records.put(key, undefined, record.revision) };
   }
 
-  /** Calls `listener` when this coordinator has stored the reply. */
+  /** Calls `listener` when `put()` on this instance has stored the reply. Other processes do not trigger it. */
   listen(jobId: string, replyTo: string, listener: () => void): Disposable {
     const key = prefixOf(jobId) + replyTo;
     const listeners = this.#listeners.getOrInsertComputed(key, () => new Set());

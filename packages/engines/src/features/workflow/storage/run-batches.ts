@@ -46,7 +46,8 @@ export class RunBatches {
   }
 
   async sendAppends(writes: readonly (JournalWrite & { readonly ttlMs: number })[]): Promise<(number | undefined)[]> {
-    // A run that this process has lost and claimed again may have two writes here, which must not share a request.
+    // If this process has lost a run's claim and claimed the run again, `writes` may have a write from each claim. A
+    // request may name a job only once, so split the batch at the first repeated id.
     const seen = new Set<string>();
     const count = writes.findIndex(({ id }) => seen.size === seen.add(id).size);
     const [first, rest] = count < 0 ? [writes, []] : [writes.slice(0, count), writes.slice(count)];
@@ -61,8 +62,8 @@ export class RunBatches {
     );
     return reads.map((read, index) => {
       const found = records[index] ?? [];
-      // An earlier read of a long list has filled the response, so this read got nothing. Queue it again now, so that
-      // it comes before the next page of the long list.
+      // The response reached its size limit on an earlier read of this batch, so this read got no records. Queue it
+      // again now, so that it is served before the earlier read's next page.
       if (index >= complete && found.length === 0) return this.reads.add(read);
       return { records: found, isComplete: index < complete, isWithoutKeyJobs: withoutKeyJobs?.[index] === true };
     });

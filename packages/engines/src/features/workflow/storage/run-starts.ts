@@ -15,7 +15,8 @@ import { startFingerprintOf } from './generations.ts';
 export interface Start {
   readonly isNew: boolean;
   /**
-   * Set if this very request has added the run. `isNew` is also true if an earlier try of the same call has added it.
+   * Set if this request to the store has added the run. In contrast, `isNew` is also true if the request was a retry,
+   * and an earlier try had added the run.
    */
   readonly isAdded?: true;
   /** Set if a run with this id already exists, and has a different input. */
@@ -79,8 +80,8 @@ export class RunStarts {
   }
 
   /**
-   * Compares a start with the run that is stored under its id. If both have the same token, an earlier try of this call
-   * has added the run, so it still counts as new.
+   * Determines the result of starting `job`, given the payload `stored` of the run that exists with its id. A different
+   * input is a mismatch. If both have the same token, an earlier try of this call added the run, so it counts as new.
    */
   #startOf(job: NewQueueJob, stored: string | undefined): Start {
     if (stored === undefined || stored === job.data) return { isNew: true };

@@ -94,8 +94,8 @@ export class RunStore {
   readonly #batches: RunBatches = new RunBatches(this);
   readonly #inboxes: InboxWriter;
   /**
-   * Writes the signals that are relayed from transactions. A write of `#inboxes` may wait for one of those signals, so
-   * one shared writer would deadlock.
+   * A second writer, for signals that were sent in transactions. A write in `#inboxes` may wait until such a signal is
+   * delivered, so using one writer for both would deadlock.
    */
   readonly #relays: InboxWriter;
 
@@ -134,7 +134,8 @@ export class RunStore {
 
   isSeen(job: StoredQueueJob): boolean {
     if (this.seen === undefined) return true;
-    // A run that has replaced another through `startWith` reuses the old job, so its start time is that of its origin.
+    // If a `startWith` signal has replaced a finished run, the new run reuses the old job. `addedAtMs` is then too
+    // early, and `origin.atMs` is the start time.
     return isSeen({ ...job, addedAtMs: Math.max(job.addedAtMs, fieldsIn(job.data).origin?.atMs ?? 0) }, this.seen);
   }
 
@@ -229,7 +230,10 @@ export class RunStore {
     return 'stored';
   }
 
-  /** Cancels a job that has never been claimed. Returns false if it has certainly not been changed. */
+  /**
+   * Cancels a job if it has never been claimed. False means that the job is unchanged. True means only that it may have
+   * been cancelled, because `BulkRunStore` gets one result for a whole batch.
+   */
   async endUnclaimed({ id, result }: UnclaimedEnd): Promise<boolean> {
     return (await this.call(() => this.port.cancel(this.queue, [id], { result }))) > 0;
   }
@@ -328,15 +332,20 @@ export class RunStore {
     return withTimeout(this.context.env, this.timeoutMs, `request for workflow ${this.workflow}`, send);
   }
 
-  /** Like `request`, on behalf of the application. It passes through the limiter, which queues bursts of calls. */
+  /**
+   * Like `request`, but first waits for the concurrency limiter of queue calls. Use it for the application's calls,
+   * which can come in bursts.
+   */
   call<T>(send: () => Promise<T>): Promise<T> {
     return this.context.limiters.calls('queue').run(() => this.request(send));
   }
 
   /**
-   * Retries a call of the application a few times. A message can be repeated, because the run recognises its id.
+   * Runs `attempt`, and retries it after transient errors, up to `SEND_ATTEMPTS` tries in all. If the operation may
+   * have had an effect, the final error has the outcome `unknown`. Retrying a message is safe, because a run ignores
+   * repeats.
    *
-   * @param hasWritten Whether the call has already had an effect.
+   * @param hasWritten Whether the operation has already had an effect before the first try.
    */
   send<T>(attempt: (mayBeApplied: boolean) => Promise<T>, hasWritten: boolean = false): Promise<T> {
     let mayBeApplied = hasWritten;
@@ -372,11 +381,11 @@ export class RunStore {
   }
 }
 
-/** The stores of one coordinator. */
+/** Caches the `RunStore` of each workflow. Each `Coordinator` has one instance. */
 export class RunStores {
   /**
-   * A callback for each run that this coordinator is executing, by job id. It is called when this coordinator has
-   * stored a message for that run, so that the run need not wait for its next poll.
+   * A callback for each run that this `Coordinator` is executing, by job id. It is called when the same `Coordinator`
+   * has stored a message for that run, so that the run need not wait for its next poll.
    */
   readonly listeners: Map<string, () => void> = new Map();
   readonly #stores = new LruMap<RunStore>(STORES_MAX);

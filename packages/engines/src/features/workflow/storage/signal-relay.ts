@@ -16,9 +16,9 @@ import { type StartingSignal, signalOrStart } from './start-with.ts';
 const SIGNALS_PER_READ = 16;
 
 /**
- * Prepares a signal from the signal queue for the inbox. Its time becomes the time at which its job was added, because
- * a sender in a transaction cannot wait to read the server's clock. The sender's own estimate may shift that by up to 1
- * ms, which keeps the signal in order with others that the sender sent at the same moment.
+ * Prepares a signal that was sent in a transaction for the inbox. Its `atMs` is only the sender's estimate, because the
+ * sender could not wait to read the server's clock. So `atMs` is clamped to within 1 ms of `addedAtMs`, the server's
+ * time for the signal's job. That margin preserves the order of signals sent at the same moment.
  */
 function relayed(signal: Signal, addedAtMs: number): Signal {
   const atMs = Math.min(Math.max(signal.atMs, addedAtMs - 1), addedAtMs + 1);
@@ -31,7 +31,10 @@ export interface RelayedStart extends WhenUsedOptions {
   readonly start: { readonly input?: unknown };
 }
 
-/** Handles the job `relayId` of the signal queue. It becomes a dead letter if the run cannot receive its signal. */
+/**
+ * Delivers the signal in the signal queue's job `relayId` to its run's inbox. Throws if the run cannot receive the
+ * signal, unless the sender set `ifRunning` and the run has ended or does not exist.
+ */
 export async function relay(
   store: RunStore,
   relayId: string,
@@ -88,8 +91,9 @@ export async function relayCommitted(
 }
 
 /**
- * Returns the `behind` option for a signal with a `dedupeKey`. A signal from SQL with the same key may already be
- * committed, and still be in the signal queue. That one came first, so it must reach the inbox first.
+ * Returns the `behind` option of `RunStore.signal()`, or undefined if `signal` has no `dedupeKey`. A transaction may
+ * have committed a signal with the same `dedupeKey` that is still in the signal queue. The first signal with a key
+ * wins, so the option makes the committed signal reach the inbox before this one.
  */
 export function committedTwinsOf(store: RunStore, jobId: string, signal: Signal): Behind {
   const relay = () => relayCommitted(store, jobId, STORE_LIMITS, Infinity, ({ id }) => id !== signal.id);

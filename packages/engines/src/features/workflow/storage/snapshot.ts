@@ -40,7 +40,7 @@ export async function snapshotOf(store: RunStore, first: StoredQueueJob, options
       return { job, journal: journal.items, inbox: inbox.items, isTruncated: !journal.isComplete || !inbox.isComplete };
     job = after;
   }
-  // The run restarts faster than it can be read. Return empty lists, which were correct when its latest generation
-  // began.
+  // The run has restarted during every attempt to read it. Return an empty journal and inbox, as they were just after
+  // its latest restart.
   return { job, journal: [], inbox: [], isTruncated: true };
 }

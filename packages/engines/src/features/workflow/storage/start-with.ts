@@ -31,8 +31,8 @@ import { itemsIn } from './records.ts';
 import type { RunStore } from './run-store.ts';
 
 /**
- * The start delay of a new run, which keeps it from beginning before its first signal is stored. That signal ends the
- * delay, so it runs out only if the sender has crashed.
+ * The delay of a run that a `startWith` signal creates. It keeps the run from beginning before the signal is in its
+ * inbox. Storing the signal ends the delay early, so the full delay passes only if the sender crashes.
  */
 const HELD_MS = 10_000;
 
@@ -61,8 +61,8 @@ export async function signalOrStart(store: RunStore, sending: StartingSignal): P
       const posted = await store.signal(jobId, signal, limits, { isUrgent });
       if (posted !== 'ended') return posted;
       if (job === undefined) continue;
-      // The function has ended, but its job has not finished. Store the signal as late. The worker must read it before
-      // it can finish the job, and then begins the next run.
+      // The run's function has ended, but its job has not finished yet. Store the signal with `isLate`, which marks it
+      // for the next run. The worker must read the signal before it can finish the job, and then starts that run.
       const late = await store.signal(jobId, { ...signal, isLate: true }, limits, { isLate: true });
       if (late === 'full') return late;
       job = await sending.job();
@@ -87,8 +87,9 @@ async function start(store: RunStore, { id, signal, code }: StartingSignal): Pro
 }
 
 /**
- * Replaces a finished run with a new one that gets the signal. Returns false if another sender has replaced it first.
- * That sender's run ignores any copies of signals that this call has posted.
+ * Replaces a finished run with a new run that receives `signal`. Returns true if it has done so, or if `signal` is a
+ * repeat and needs no new run. Returns false if the run has changed meanwhile, for example because another sender has
+ * replaced it. Any copies of signals that this call has posted are then ignored.
  */
 async function replace(store: RunStore, job: StoredQueueJob, { signal, code }: StartingSignal): Promise<boolean> {
   const data = JSON.parse(job.data) as RunData;

@@ -6,8 +6,8 @@ import { type Entry, type Message, messageKey } from './format.ts';
 const NAMES_SHOWN = 5;
 
 /**
- * Compares a run's inbox with its journal. Entries and messages may be added in any interleaving, as long as each list
- * is added in its own order.
+ * Tracks which signals in a run's inbox the run has not received, according to its journal. Add the journal's entries
+ * and the inbox's messages each in their stored order. The two may be interleaved in any way.
  */
 export class UnreadSignals {
   #position = 0;

@@ -11,15 +11,18 @@ import type { RunStore } from '../storage/run-store.ts';
 import { MissingVersions } from './missing-versions.ts';
 
 /**
- * The version of a run that was started without the code, until it is claimed. Its job has no version, so any worker
- * may claim it.
+ * The placeholder version of a run that was started by a process without the workflow's code. Any worker may claim such
+ * a run, and then gives it a real version.
  */
 export const ANY_VERSION = 0;
 
 const CODEC_RETRY_MS = 5000;
 const TOTAL_MAX = 2 ** 30;
 
-/** Starts a run unless it exists. A worker applies its schema and its codec when it claims the run. */
+/**
+ * Starts a run without the workflow's code, unless a run with this id exists. The input is validated and encoded later,
+ * by a worker.
+ */
 export async function startAnyVersion(
   store: RunStore,
   id: string,
@@ -41,9 +44,9 @@ export const newestCode = async (definition: Definition): Promise<RunCode> => ({
 });
 
 /**
- * Completes the start of a run that was added without the workflow's code, or that replaces a finished run. Returns a
- * settlement that stores the payload with a version, limits and an encoded input, and releases the run to the workers
- * with that version. The settlement also drops the records of a replaced run.
+ * Prepares a run for execution if it has `ANY_VERSION`, or if it replaces a finished run with the same id. Returns the
+ * outcome for the current claim, which normally releases the job to the workers of the run's version. That release
+ * stores the version, the limits and the encoded input, and drops the journal and inbox records of a replaced run.
  */
 export async function completeStart(definition: Definition, { replacing, ...data }: RunData): Promise<QueueOutcome> {
   const { values, warnings } = definition.context;
@@ -53,8 +56,8 @@ export async function completeStart(definition: Definition, { replacing, ...data
     const run = { ...values.unpack(data, ['input'], 'inspect'), version, limits };
     const text = checkSize('the input', JSON.stringify(values.pack(run, ['input'])), VALUE_MAX_BYTES);
     const { journal = 0, inbox = 0 } = data.restart ?? {};
-    // The job's signal counters include the signals of the replaced run, and their share is unknown. Subtracting a very
-    // large number resets the counters to 0.
+    // The store counts the number and size of each job's signals. A new run must not inherit the totals of the run that
+    // it replaces. The store subtracts `signals` from the totals and stops at 0, so `TOTAL_MAX` resets them.
     const dropped = replacing === undefined ? 0 : TOTAL_MAX;
     const signals = { count: dropped, sizeBytes: dropped };
     const restart = { data: text, journalFrom: Math.max(0, journal - 1), inboxFrom: inbox, signals };

@@ -5,7 +5,7 @@ import { listWorkers, type QueueWorkerInfo } from '../../queue/worker/worker-dir
 import type { WorkflowRunSummary } from '../run-info.ts';
 import { queueOf } from '../storage/format.ts';
 
-/** A run younger than this gets no explanation, because a new worker takes a second to appear in the list. */
+/** A missing worker is reported only for runs at least this old, because a new worker takes a second to be listed. */
 const AGE_MIN_MS = 2000;
 /** Listing the workers takes a request for each process, so callers that poll share one list for this long. */
 const REUSE_MS = 1000;

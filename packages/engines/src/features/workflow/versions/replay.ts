@@ -27,7 +27,7 @@ export interface WorkflowHistory {
   readonly seed?: string | undefined;
   /** The entries, in order. */
   readonly journal: readonly unknown[];
-  /** What the function returned, if the run has completed. The journal says if it has failed or was cancelled. */
+  /** What the function returned, if the run has completed. A failure or cancellation is recorded in `journal`. */
   readonly end?: unknown;
 }
 

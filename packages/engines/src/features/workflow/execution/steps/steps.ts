@@ -29,7 +29,7 @@ const STEP = new Operation('workflow.step');
 const RUN_MAX_MS = 900_000;
 /** After this many conflicts in a row, a transaction waits before it is repeated. */
 const CONFLICTS_MAX = 10;
-/** How long a run whose function has returned waits for a cancelled step that nothing awaits. */
+/** After a workflow function has returned, its run waits at most this long for a cancelled step to stop. */
 const DETACHED_MS = 5000;
 
 /** What an attempt needs of its run. */
@@ -79,7 +79,10 @@ export class StepAttempt implements HandlerRun {
   #interruption: { readonly kind: Interruption; readonly reason: unknown } | undefined;
   /** Created on demand, because an `AbortController` costs more than a trivial step. */
   #controller: AbortController | undefined;
-  /** Held from just before a transaction writes its entry until its outcome is known. */
+  /**
+   * The journal position reserved for the result of a `wf.transaction()`. It is held from just before the transaction
+   * writes its result until it is known whether the transaction has committed.
+   */
   #reservation: Reservation | undefined;
   /** Starts a timer that fails the attempt after `ms`, whatever its callback does. Set only while the callback runs. */
   #limit: ((ms: number, errorOf: () => unknown) => void) | undefined;
@@ -111,15 +114,15 @@ export class StepAttempt implements HandlerRun {
     this.#controller?.abort(this.#interruption.reason);
   }
 
-  /** Ends a cancelled attempt after `DETACHED_MS` at the latest, in case its callback ignores the abort signal. */
+  /** Ends this cancelled attempt within `DETACHED_MS`, even if its callback ignores the abort signal. */
   detach(): void {
     this.#limit?.(DETACHED_MS, () => this.#interruption!.reason);
   }
 
   /**
-   * Writes a `running` entry once the attempt has run for `afterMs`, so that the run's timeline shows it. An attempt
-   * that is repeated after a crash does not write that entry again, because any write resets the job's count of
-   * crashes.
+   * Writes a `running` entry to the journal if this attempt has run for at least `afterMs`, so that the run's timeline
+   * shows it. The entry is written only once, even if a crash repeats the attempt. Every journal write resets the job's
+   * crash count, so writing it again would hide repeated crashes.
    */
   announce(afterMs: number): void {
     if (this.#tookMs < afterMs || this.#hasEnded || this.#isAnnounced || this.#request.isAnnounced) return;
@@ -317,8 +320,8 @@ export class StepAttempt implements HandlerRun {
   }
 
   /**
-   * Returns the value to record. If it cannot be stored, the step fails permanently, because a retry would fail in the
-   * same way.
+   * Returns a copy of the callback's result for the journal, or undefined for a compensation. Throws if the result
+   * cannot be stored. The step then fails without a retry, because a retry would fail in the same way.
    */
   #checked(result: unknown): unknown {
     if (result === undefined) return undefined;
@@ -368,8 +371,9 @@ export class StepAttempt implements HandlerRun {
   }
 
   /**
-   * Whether to retry a transaction immediately, because it has had a conflict. If so, this ends its reservation. At
-   * `repeatable read`, even a message that reaches the run during the transaction can cause a conflict.
+   * Whether to retry a failed transaction immediately, because `error` is a conflict with a concurrent write. If so,
+   * this method also releases the journal position that the transaction had reserved. At `repeatable read`, even a
+   * signal sent to the run during the transaction can cause a conflict.
    */
   #repeats(error: unknown, conflicts: number): boolean {
     if (this.#interruption !== undefined || conflicts > CONFLICTS_MAX || !isConflict(this.#run.definition, error))
