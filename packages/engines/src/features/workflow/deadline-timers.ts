@@ -39,7 +39,8 @@ async function expire(store: RunStore, held: HeldJob): Promise<QueueOutcome> {
   const { id, deadline } = JSON.parse(job.data) as RunData;
   if (job.startedAtMs !== undefined || deadline === undefined || deadline.atMs > atMs) return DONE;
   const error = deadlineError(store.workflow, id, deadline.ms);
-  // An earlier attempt of this timer may have cancelled the run, and failed before notifying the run's parent.
+  // An earlier attempt of this timer may have cancelled the run, and failed before notifying the run's parent. So on a
+  // retry, the last argument makes `cancel` notify the parent even if the run is already cancelled.
   await store.cancel(jobId, { ...cancelMessage(store.workflow, id, deadline.atMs), error }, held.job.attempt > 1);
   return DONE;
 }

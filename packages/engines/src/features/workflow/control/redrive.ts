@@ -1,6 +1,7 @@
 /**
- * Lets a stuck or finished run continue. This file only stores the caller's choices in the run's payload. The run's
- * next worker computes the plan from them again, and stores it in the journal.
+ * Redrives a run, which lets a stuck or finished run continue. A redrive only stores the caller's choices in the run's
+ * payload. The worker that claims the run next computes the redrive's plan from those choices, and stores the plan in
+ * the journal.
  */
 import type { RedriveChoices } from '@quorate/patterns/workflow';
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
@@ -42,7 +43,10 @@ export async function proposalFor(
   return isRedriven ? proposeRedrive(store, job, entries, options) : proposeResumption(job);
 }
 
-/** Applies a proposal that has no refusal. Returns false if the run has changed since. */
+/**
+ * Performs the redrive that `proposalFor` has planned. The caller must have checked that the proposal has no refusal.
+ * Returns false if the run has changed since it was planned.
+ */
 export async function applyProposal(store: RunStore, { job, choices, plan, isIdle }: Proposal): Promise<boolean> {
   const isApplied = await (choices === undefined ? store.redrive(job.id) : reopen(store, job, choices));
   if (isApplied && isIdle) {
@@ -55,9 +59,9 @@ export async function applyProposal(store: RunStore, { job, choices, plan, isIdl
 /**
  * Redrives a finished child as part of its parent's redrive.
  *
- * @param wanted The payload with which the parent would start the child now. Its input may have changed.
- * @param epoch Set if this redrive replaces one that the child's journal has not recorded: the epoch of that redrive,
- * which is used again.
+ * @param wanted The payload with which the parent would start the child now. The input in it may have changed.
+ * @param epoch The epoch to use instead of a new one. It is set to repeat an earlier redrive of the child that the
+ * child's journal has not recorded.
  */
 export function redriveChild(
   store: RunStore,
@@ -92,8 +96,8 @@ async function reopen(
   await serverClock.refresh();
   const redrive: Redrive = { ...terms, epoch: terms.epoch ?? nextEpochOf(before), messages };
   const deadline = deadlineOf(serverClock.now(), { deadlineMs: before.deadline?.ms });
-  // Drop the proof of the parent's journal record, because an operator's redrive does not depend on that record. If the
-  // parent redrives the child, `changes` has a new `parent`.
+  // A child's payload has a proof of the parent's journal record that started the child. Drop that proof, because an
+  // operator's redrive does not depend on the record. If the parent redrives the child, `changes` has a new `parent`.
   const parent = before.parent && { ...before.parent, proof: undefined };
   const data = JSON.stringify({ ...before, parent, ...changes, deadline, redrive });
   return store.send(async (isRepeat) => {

@@ -17,8 +17,8 @@ import type { RunStore } from '../storage/run-store.ts';
 const REQUEST = new Operation('workflow.request');
 
 /**
- * When the store announces a reply, a caller reads again at most this long after its previous read. The time is short,
- * so that all waiting callers wake together and share their reads.
+ * The longest pause between two reads of a caller that waits for a reply, once the store has announced a reply. The
+ * pause is short, so that all waiting callers wake together and share their reads.
  */
 const GAP_MAX_MS = 10;
 const SKIPPING_FRACTION = 0.01;
@@ -60,7 +60,7 @@ export class Request {
     checkSignal(options.signal)?.throwIfAborted();
   }
 
-  /** Returns the value of the reply. */
+  /** Sends the request to the run, waits for the reply, and returns the reply's value. */
   make(): Promise<unknown> {
     const { context, workflow: name } = this.#target.store;
     const make = async (): Promise<unknown> => this.#valueOf(await this.#reply());
@@ -94,8 +94,9 @@ export class Request {
       this.#readAddress(),
       store.send(() => store.firstSignals.find(this.#jobId, this.#signal)),
     ]);
-    // If the run has restarted since it received the request, the reply may have been written after the read above.
-    // Replies precede the restart, so one more read is final.
+    // `isBeforeRestart` means that the run received the earlier request and has restarted since. The run may have
+    // replied just after `#readAddress` looked, so read again. A run replies only before it restarts, so this read is
+    // final.
     const reply = found ?? (first?.isBeforeRestart ? await store.send(() => this.#read(replyTo)) : undefined);
     if (comparesContent(this.#options)) {
       // Prefer the fingerprint in the reply, because a run forgets its oldest dedupe keys before their replies expire.
@@ -154,8 +155,8 @@ export class Request {
   }
 
   /**
-   * Waits until the run has finished or is stuck, or the time is up. Resolves with the error to throw if there is no
-   * reply by then.
+   * Waits until the run has finished or is stuck, or `waitMaxMs` has passed. Resolves with the error that `#wait`
+   * throws if the request has no reply by then.
    */
   async #end(waitMaxMs: number, signal: AbortSignal): Promise<unknown> {
     const isPatient = this.#isSkipping && this.#options.waitMaxMs === undefined;

@@ -20,7 +20,10 @@ import { committedTwinsOf } from '../storage/signal-relay.ts';
 import { signalOrStart } from '../storage/start-with.ts';
 import { ANY_VERSION } from '../versions/any-version.ts';
 
-/** The key of an internal option for an operator's signal: its id, and the only `receive` call that may take it. */
+/**
+ * The key of an internal option that the signals of operators use. The option sets the signal's id, and names the only
+ * `receive` call that may take the signal.
+ */
 export const ADDRESS: unique symbol = Symbol('address');
 
 export interface Addressed {
@@ -31,9 +34,9 @@ type Options = Omit<WorkflowSignalOptions, 'tx'> & Addressed;
 
 export class SignalSender {
   readonly #store: RunStore;
-  /** Undefined without the workflow's code or contract. */
+  /** The workflow's schemas. Undefined if the sender has neither the workflow's code nor its contract. */
   readonly #schemas: CheckedSchemas | undefined;
-  /** Undefined without the workflow's code. */
+  /** The workflow's version and limits. Undefined if the sender does not have the workflow's code. */
   readonly #definition: Definition | undefined;
 
   constructor(store: RunStore, known: Definition | CheckedSchemas | undefined) {

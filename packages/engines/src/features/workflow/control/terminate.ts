@@ -1,4 +1,4 @@
-/** Stops a run and its descendants without a worker. Every step of it can be repeated. */
+/** Terminates a run and its descendants, without needing a worker. An interrupted termination is safe to repeat. */
 
 import { workflowCallKey, workflowTraitsOf } from '@quorate/patterns/workflow';
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
@@ -21,12 +21,15 @@ import { type RunStore, RunStores } from '../storage/run-store.ts';
 import { UnreadSignals } from '../storage/unread-signals.ts';
 
 const TERMINATIONS_AT_ONCE = 50;
-/** The delay of the placeholder that `terminateChild` adds, so that no worker claims it before it is terminated. */
+/**
+ * `terminateChild` adds a placeholder job for a child that may not exist yet. This is that job's start delay, so that
+ * no worker claims it before it is terminated.
+ */
 const PLACEHOLDER_DELAY_MS = 365 * 86_400_000;
 
 const nowMs = ({ context }: RunStore): number => Math.round(context.serverClock.now());
 
-/** Returns false if the run has finished or does not exist. */
+/** Terminates a run and its unfinished descendants. Returns false if the run had already finished or does not exist. */
 export async function terminate(store: RunStore, id: string): Promise<boolean> {
   const { port, queue, jobQueue } = store;
   const jobId = jobIdOf(store.workflow, id);
@@ -35,8 +38,9 @@ export async function terminate(store: RunStore, id: string): Promise<boolean> {
   let job = await store.job(jobId);
   for (; job !== undefined && !isFinished(job) && !isChanged; job = await store.job(jobId)) {
     if (job.state === 'dead') {
-      // A dead letter cannot be cancelled, so it is redriven first. The `terminate` message keeps a worker that claims
-      // it meanwhile from running steps.
+      // The job of a stuck run is a dead letter, which cannot be cancelled, so redrive it first. A worker may claim the
+      // job before the cancellation below. `tell()` posts a `terminate` message, which keeps that worker from running
+      // steps.
       await tell();
       await store.call(() => port.redrive(queue, [jobId]));
     }
@@ -62,7 +66,7 @@ export async function terminate(store: RunStore, id: string): Promise<boolean> {
 }
 
 interface OpenChild extends ChildRun {
-  /** True if the journal has only announced the child, so that the parent's worker may not have added it yet. */
+  /** True if the parent's journal has only the `starting` note for this child. The child's job may not exist yet. */
   readonly isStarting: boolean;
 }
 
@@ -99,7 +103,8 @@ async function terminateChild(
   { workflow, id, isStarting }: OpenChild,
 ): Promise<void> {
   const store = context.state(RunStores).of(workflow, timeoutMs);
-  // The child may not exist yet. A placeholder takes its id and is terminated, so the parent's worker cannot add it.
+  // The parent's worker may be about to add the child's job. Add a placeholder job with the same id and terminate that,
+  // so that the worker can no longer add the real one.
   if (isStarting)
     await store.jobQueue.addJobs([
       runJob(context, workflow, { id, version: 1 }, { delayMs: PLACEHOLDER_DELAY_MS }, NO_CALLER),

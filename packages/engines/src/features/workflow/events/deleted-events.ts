@@ -10,8 +10,9 @@ import type { Wait } from './marks.ts';
 import type { Topic } from './topic.ts';
 
 /**
- * Returns the position up to which the topic needs no events: they were examined, their loss was accepted, or they came
- * before the run.
+ * Returns the stream position up to which retention may delete events without harming a topic's `waitFor` calls. The
+ * calls have examined those events, or an operator has accepted their loss, or they came no later than the event that
+ * triggered the run.
  */
 function dispensable({ examined, accepted }: Topic, { event }: Origin, stream: string): number {
   return Math.max(examined, accepted, event?.stream === stream ? event.position : 0);
@@ -30,10 +31,11 @@ export function lacksRewound({ header }: Snapshot, { everTaken, taken, accepted 
 }
 
 /**
- * Whether the deleted, unexamined events (see `hasGap`) certainly had other keys than the wait's.
+ * Whether a wait has lost nothing, although retention has deleted events that it had not examined (see `hasGap`). That
+ * is certain if the wait would have had a notice for each deleted event with its key, and has had none.
  *
- * @param snapshot A snapshot that includes the cursors of the group `groupName`, which sends the notices.
- * @param announced The positions in the wait's notices. They must have been read after the snapshot.
+ * @param snapshot A snapshot that includes the cursors of the consumer group `groupName`, which sends the notices.
+ * @param announced The event positions in the wait's notices. The notices must have been read after the snapshot.
  */
 export function isGapHarmless(
   snapshot: Snapshot,

@@ -16,8 +16,9 @@ import { Topic } from './topic.ts';
 /** The most topics whose taken events are remembered across restarts of a run. */
 const TOPICS_MAX = 500;
 /**
- * The most taken positions of one topic that a restart remembers. Beyond that, the topic's floor rises, and older
- * events that no call has matched are no longer offered. Otherwise each generation would read them all again.
+ * A restart remembers the positions of the events that `waitFor` calls have taken. This is the most positions for one
+ * topic. Beyond it, the oldest are dropped and the topic's floor rises past them, so later calls get no event up to
+ * that floor. Without a limit, each generation would read all the old events again.
  */
 const TAKEN_MAX = 100;
 /** Like `TAKEN_MAX`, for all topics together. The topics that were used last take precedence. */
@@ -48,7 +49,10 @@ export class EventMarks {
   notices = 0;
   /** The waits that have ended, and may still be registered. */
   readonly ended: Wait[] = [];
-  /** Set if restarts have dropped topics beyond `TOPICS_MAX`: the last time at which any of them took an event. */
+  /**
+   * A restart remembers at most `TOPICS_MAX` topics and forgets the rest. This is the last time at which a call took an
+   * event of a forgotten topic. Undefined if no topic has been forgotten.
+   */
   readonly forgottenMs: number | undefined;
   readonly #data: Pick<RunData, 'token' | 'restart'>;
   /** The topics by their digests, from the least to the most recently used. */
@@ -142,10 +146,10 @@ export class EventMarks {
   }
 
   /**
-   * Returns the state of the topics for the payload of the run's next generation.
+   * Returns which events the run's `waitFor` calls have taken, by topic, for the payload of the run's next generation.
    *
-   * @param sinceMs The origin of the next generation, if it has a new one. Topics whose last event was taken before
-   * then are left out, because no event from before the origin is delivered.
+   * @param sinceMs If set, the next generation gets no events from before this time. Topics whose last event was taken
+   * before then are therefore left out.
    */
   remembered(sinceMs: number = 0): RememberedEvents | undefined {
     const all = [...this.#topics].filter(([, { takenAtMs }]) => takenAtMs >= sinceMs);
@@ -155,8 +159,8 @@ export class EventMarks {
       .reduce((max, [, { takenAtMs }]) => Math.max(max, takenAtMs), this.forgottenMs ?? 0);
     let room = ALL_TAKEN_MAX;
     const topics = all.toReversed().map(([digest, topic]): RememberedEvents['topics'][number] => {
-      // If restarts have dropped topics, this topic may be one of them, and an earlier generation may have taken the
-      // events that are untaken now. So no positions are listed, and the floor rises to the last taken event.
+      // An earlier restart may have forgotten this topic (see `forgottenMs`). `topic.taken` then lacks the events that
+      // earlier generations took. In that case, list no positions, and raise the floor to the last taken event.
       const isComplete = this.forgottenMs === undefined || topic.inherited !== undefined;
       const taken = [...topic.taken].filter((position) => position > topic.floor).sort((a, b) => a - b);
       const dropped = taken.splice(0, taken.length - (isComplete ? Math.min(TAKEN_MAX, room, taken.length) : 0));

@@ -2,9 +2,9 @@
 import type { Origin } from '../storage/format.ts';
 
 /**
- * Whether an event came after a run's origin. It compares times, because positions restart when a stream is deleted. An
- * event in the origin's millisecond counts as later, unless it is in the triggering event's stream: there the position
- * decides.
+ * Whether an event came after `origin`, the point from which a run sees events. It compares times, because positions
+ * restart when a stream is deleted. An event in the same millisecond as `origin` counts as later, with one exception:
+ * if an event of the same stream triggered the run, the positions of the two events decide.
  */
 export const isAfterOrigin = (origin: Origin, stream: string, position: number, timeMs: number): boolean =>
   timeMs === origin.atMs ? origin.event?.stream !== stream || position > origin.event.position : timeMs > origin.atMs;

@@ -10,8 +10,8 @@ import type { RunStore } from '../storage/run-store.ts';
 
 const PAGE_MAX = 500;
 /**
- * For a lookup of more keys than this, one request first lists up to `FEW_WAITS` waits of the whole stream. If those
- * are all, no request per key is needed.
+ * If `forWaits` looks up more event keys than this, it first lists up to `FEW_WAITS` of the workflow's waits on the
+ * stream, whatever their keys. If that list is complete, it saves one request per key.
  */
 const FEW_KEYS = 4;
 const FEW_WAITS = 100;
@@ -41,7 +41,7 @@ const prefixOf = (store: RunStore, stream: string, key: string): string =>
 const recordOf = (store: RunStore, jobId: string, { stream, key, id }: OwnWait): string =>
   `${prefixOf(store, stream, key)}${jobId}/${id}`;
 
-/** Stores a wait unless it exists. */
+/** Stores the record through which wakers find a run's wait, unless that record exists. */
 export function register(store: RunStore, jobId: string, wait: OwnWait): ReturnType<RecordStore['put']> {
   const { records } = store.context.backend;
   return store.request(() => records.put(recordOf(store, jobId, wait), VALUE, 0n));
@@ -59,7 +59,7 @@ export async function unregister(store: RunStore, jobId: string, wait: OwnWait, 
   if (current !== undefined) await store.request(() => records.put(key, undefined, current));
 }
 
-/** Calls `use` with each page of the waits for these keys, or for any key. */
+/** Lists the workflow's registered waits for the given event keys of `stream`, and calls `use` with each page. */
 export async function forWaits(
   store: RunStore,
   stream: string,

@@ -37,7 +37,10 @@ interface Page {
 /** What a scan needs of its run, during one search. */
 export interface ScanningRun {
   readonly origin: Origin;
-  /** Set if restarts have dropped topics: the last time at which any of them took an event. */
+  /**
+   * The last time at which a call took an event of a topic that a restart has since forgotten. Undefined if no topic
+   * has been forgotten.
+   */
   readonly forgottenMs: number | undefined;
   /** The page read that is in flight for each topic. Calls of one topic that need the same page share the read. */
   readonly reads: Map<Topic, { readonly beyond: number; readonly limit: number; readonly page: Promise<Page> }>;
@@ -49,9 +52,11 @@ export class Scan {
   readonly call: WorkflowCallId;
   readonly query: EventQuery;
   readonly topic: Topic;
-  /** The head of the stream when the scan last reached it without a match. */
+  /**
+   * The stream's head at the last call of `next()`, if that call found no match up to the head. Otherwise undefined.
+   */
   reached: number | undefined;
-  /** The number of events that have not matched. */
+  /** The number of events of the key that the call's `when` predicate has rejected. */
   misses = 0;
   /** The position of the last event of the key that the scan has passed. */
   #cursor: number;
@@ -82,8 +87,8 @@ export class Scan {
     // The cursor is beyond the head, so a failover has lost events. New events will reuse their positions, so rewind.
     if (this.#cursor > head) this.#cursor = topic.floor = Math.min(topic.inherited?.floor ?? 0, head);
     this.reached = undefined;
-    // Enlarge the first page so that it gets past the events that earlier generations have taken, and the unmatched
-    // events between those.
+    // The scan may begin before events that earlier generations have taken. Enlarge the first page by twice their
+    // number, so that one read usually gets past them and the unmatched events between them.
     const first = PAGE_MIN + (this.#cursor < topic.lastTaken ? 2 * (topic.inherited?.count ?? 0) : 0);
     for (let limit = first; this.#cursor < head; limit = Math.min(2 * limit, PAGE_MAX)) {
       const beyond = Math.max(this.#cursor, snapshot.header.value.trimmed);
@@ -116,7 +121,10 @@ export class Scan {
     return page;
   }
 
-  /** Returns the key's next positions after `beyond`, and the events at those positions that no call has taken. */
+  /**
+   * Returns up to `limit` positions of the query's key, after `beyond` and up to `head`. It also reads the events at
+   * those positions, except those that a call has already taken.
+   */
   async #page(beyond: number, limit: number, head: number): Promise<Page> {
     const { source, key } = this.query;
     const found = await positionsOfKey(source.log, { key, beyond, isReversed: false, limit });

@@ -26,9 +26,15 @@ import type { Wakers } from './wakers.ts';
 
 const WAIT = new Operation('workflow.waitFor');
 
-/** If more scans than this are behind the head, one read of all new events shows which keys need a lookup. */
+/**
+ * If more scans than this have not reached the stream's head, `#quietTest` reads all new events once. Only the scans
+ * whose keys occur in those events must then search.
+ */
 const FEW_CALLS = 4;
-/** The most ended waits that are unregistered again after a crash or redrive, in case their records were left. */
+/**
+ * A crash or a redrive can leave ended waits registered. The next claim unregisters at most this many of the run's
+ * latest ended waits.
+ */
 const LEFTOVERS_MAX = 100;
 
 type Run = ClaimedRun & { readonly journal: Journal };
@@ -80,7 +86,10 @@ export class EventSearches {
     if (journal.events.notices > notices) this.#host.kernel.events.doubt();
   }
 
-  /** Appends an entry of a `waitFor` through `write`. If the entry ends the wait, it also unregisters the wait. */
+  /**
+   * Appends a journal entry of a `waitFor` call, by calling `write`. If the entry ends the wait, this also records how
+   * far a call that got no event has searched, and unregisters the wait after the write.
+   */
   append(entry: CallEntry, write: () => Promise<void>): Promise<void> {
     if (entry.kind === 'waiting') return write();
     const key = workflowCallKey(entry.call);
@@ -199,15 +208,15 @@ export class EventSearches {
   }
 
   /**
-   * Whether the stream has been deleted or lost since the call's topic read it. A stream that is created again has none
-   * of its former groups, and numbers its events from 1.
+   * Whether the stream has been deleted or lost since the calls of this topic read it. A stream that is created again
+   * can be recognised, because it has none of its former consumer groups and numbers its events from 1.
    */
   async #isReplaced({ topic, query }: Scan, wait: Wait | undefined, snapshot: Snapshot): Promise<boolean> {
     if (topic.lastTaken > snapshot.state.head) return true;
     const isSameGroup = wait?.coverage?.epoch === snapshot.group(this.#options.wakers.group)?.epoch;
     if (wait?.coverage === undefined || isSameGroup || topic.examinedAtMs === undefined) return false;
-    // In the original stream, the first event is older than `examinedAtMs` only if the call has examined it. If all
-    // examined events have been trimmed, the comparison below proves nothing.
+    // The check below takes a first event that is newer than `examinedAtMs` as a sign of a new stream. That holds only
+    // while the original stream would still have an examined event, so give up if retention has deleted them all.
     if (snapshot.header.value.trimmed >= topic.examined) return false;
     const [first] = await this.#run.journal.persist(() => query.source.log.peek([{ after: 0 }]));
     return first !== undefined && first.timeMs > topic.examinedAtMs;
@@ -241,9 +250,9 @@ export class EventSearches {
   }
 
   /**
-   * Makes a wait's registration safe against failovers. It checks that the registration still exists after a later
-   * journal record was stored. A failover that keeps that record then keeps the registration too. If the registration
-   * is missing, it registers again, repeats the check, and has the kernel search again.
+   * Makes sure that a failover cannot lose a wait's registration but keep the journal note that records it. Call this
+   * once the note is stored. If the registration exists then, any failover that keeps the note keeps both. If it is
+   * missing, this registers again, writes a checkpoint, repeats the check, and has the kernel search again.
    */
   async #confirm(wait: Wait): Promise<void> {
     if (!(await this.#register(wait))) return;

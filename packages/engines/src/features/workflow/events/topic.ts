@@ -10,10 +10,11 @@ export class Topic {
   lastTaken = 0;
   takenAtMs = 0;
   /**
-   * Set if the calls took events before a restart: the `floor` at the restart, and the number of taken events above it.
+   * Set if this topic's calls took events before the run restarted. `floor` is the topic's floor at the restart, and
+   * `count` is the number of taken events above that floor.
    */
   inherited: { readonly floor: number; readonly count: number } | undefined;
-  /** None of the events up to this position is left for a later call. */
+  /** The stream position after which a new call begins to search. No event up to it is left for a call to take. */
   floor = 0;
   /** The calls have examined the events up to this position, so it is harmless if retention deletes those. */
   examined = 0;

@@ -29,8 +29,8 @@ type Field<Name extends string, Value, Default> = Default extends Value
   : { readonly [Key in Name]: Value };
 
 /**
- * What the function of {@link Workflow.on} returns. `start`, `signal` and `cancel` are the id of a run. A start also
- * takes the options of `start()`.
+ * The action that the callback of {@link Workflow.on} returns for an event: start, signal or cancel a run. The field
+ * `start`, `signal` or `cancel` holds the id of that run. A start also takes the options of `start()`.
  */
 export type WorkflowTriggerAction<I = unknown, S = WorkflowSignals> =
   | ({ readonly start: string } & Field<'input', I, undefined> & StartOptions)
@@ -50,7 +50,7 @@ const FIELDS = {
   cancel: {},
 } as const;
 
-/** What a trigger needs of its workflow. Both methods validate their arguments. */
+/** What a trigger needs of its workflow. `newRun` and `signal` validate their arguments. */
 export interface TriggeredRuns {
   readonly store: RunStore;
   readonly schema: QueueSchema | undefined;
@@ -67,7 +67,7 @@ export class RunTrigger implements TriggerTarget<WorkflowTriggerAction, Effect> 
   readonly kind = 'workflow';
   readonly name: string;
   readonly #runs: TriggeredRuns;
-  /** The starts of all partitions share their requests. */
+  /** Adds the jobs of new runs. It combines the runs from all partitions of the stream into shared requests. */
   readonly #starts: Batcher<readonly NewQueueJob[], void>;
 
   constructor(runs: TriggeredRuns) {
@@ -146,6 +146,7 @@ export class RunTrigger implements TriggerTarget<WorkflowTriggerAction, Effect> 
     await serverClock.refresh();
     const message = { ...cancelMessage(this.name, id, Math.round(serverClock.now())), actionId };
     // An earlier delivery of this event may have cancelled the run, and failed before notifying the run's parent.
+    // Passing `true` makes `cancel` notify the parent even if the run is already cancelled.
     await store.send(() => store.cancel(jobId, message, true));
   }
 }

@@ -100,12 +100,12 @@ export class Wakers {
     const isMissing = (await log.load()).group(this.group) === undefined;
     const wasRemoved = isMissing && (await this.#store.request(() => context.backend.records.get(key))) !== undefined;
     await join(log, this.group, { owner: this.#owner, from: 'latest', declaredAt: 0 });
-    // The group was removed, and the new one skips the events since then. Wake all waiting runs so that they search for
-    // those events. No other worker would, because the group now exists again.
+    // The workflow's consumer group had been removed, and the new group skips the events since the removal. Wake all
+    // waiting runs so that they search for those events. No other worker would, because the group now exists again.
     if (wasRemoved) await this.#wake(log.name, 'all');
     const value = new TextEncoder().encode(JSON.stringify({ workflow: this.#store.workflow, stream: log.name }));
-    // Always write a new revision. Another worker may have just found the group missing, and its conditional deletion
-    // of this record must fail.
+    // Write the record that lists this stream even if it exists. Another worker may have just found the group missing,
+    // and be about to delete the record. The new revision makes that conditional deletion fail.
     for (let revision = this.#seen.get(key) ?? 0n, stored = false; !stored;) {
       const expected = revision;
       ({ revision, stored } = await this.#store.request(() => context.backend.records.put(key, value, expected)));
@@ -131,7 +131,12 @@ export class Wakers {
     });
   }
 
-  /** Starts a consumer for each listed stream that is new or has changed. Never rejects. */
+  /**
+   * Checks each record that lists a stream and is new or has changed. If the workflow's group exists on that stream,
+   * this starts a consumer. Otherwise it wakes the waiting runs and deletes the record. Never rejects.
+   *
+   * @param given The keys and revisions of the records, if a poll has already read them.
+   */
   async #discover(given?: Listed): Promise<void> {
     const store = this.#store;
     const { context } = store;
@@ -150,7 +155,8 @@ export class Wakers {
         this.#seen.set(key, record.revision);
       }
     } catch (error) {
-      // Without `given`, this call made the first request. If the backend is unusable, the worker reports that itself.
+      // Warn only if a poll has just read `given`, which shows that the backend works. Otherwise the backend may be
+      // unusable, and the worker reports that itself.
       if (given === undefined || isOutage(error) || context.shutdown.phase !== 'open') return;
       const message = `workflow ${store.workflow} cannot follow the streams that its runs wait for: ${reasonOf(error)}`;
       context.warnings.once('QUORATE_WORKFLOW', message, { error });

@@ -34,7 +34,10 @@ import type { RunCache } from './run-cache.ts';
 import { StepGate } from './steps/step-gate.ts';
 import { SHORT_WAIT_MS, suspend, waitsBegunBy } from './suspension.ts';
 
-/** How long `leave()` postpones an attempt. The present claim ends much sooner, so the next claim runs the attempt. */
+/**
+ * How long `leave()` postpones an attempt of a step: long enough that it cannot start under the present claim. The
+ * run's next claim starts the attempt without waiting for this time.
+ */
 const LEFT_MS = 86_400_000;
 /** A replay lets other work run after this many outcomes. */
 const DELIVERIES_PER_SLICE = 200;
@@ -52,7 +55,7 @@ export interface WorkerState {
   readonly draining: AbortSignal;
 }
 
-/** The result of one pass of the loop: the outcome that ends the claim, or undefined to continue. */
+/** The result of one pass of `Activation`'s loop: the outcome that ends the claim, or undefined to continue. */
 type Next = QueueOutcome | Promise<QueueOutcome | undefined> | undefined;
 type Progress<Kind> = WorkflowProgress<ErrorDetails> & { readonly kind: Kind };
 
@@ -73,7 +76,10 @@ export class Activation implements ExecutingRun {
   readonly #worker: WorkerState;
   readonly #claim: HeldJob;
   readonly #pause: WakeableWait;
-  /** How many records of the inbox the run had read at its last suspension. Infinity if this worker did not keep it. */
+  /**
+   * How many records of the inbox the run had read at its last suspension. Infinity if the run was not in this worker's
+   * cache.
+   */
   #seenBefore: number = Number.POSITIVE_INFINITY;
   #deliveries = 0;
   /** Set once the function has seen the journal that earlier claims have written. */
@@ -161,7 +167,8 @@ export class Activation implements ExecutingRun {
         const release = await earlyRelease(this);
         if (release !== undefined) return release;
       }
-      // A step that was running during a crash may have left chunks in the run's output.
+      // A step that was running during a crash may have left chunks in the run's output. Load the output, so that its
+      // writer knows about them.
       if (this.#claim.job.crashes > 0) await this.output.load();
       this.host.onDefect = this.#wake;
       this.progress.onChange = () => this.#saveProgress();
@@ -200,8 +207,9 @@ export class Activation implements ExecutingRun {
     this.work.trackWrite(written);
     if (entry.kind === 'abandoned' && this.host.taskOf(entry.call)?.limits)
       this.work.track(this.gate.abandon(entry.call));
-    // If a step is abandoned between two attempts, the output may still have chunks that it emitted under an earlier
-    // claim. So the output is opened even if this claim has not used it.
+    // An `abandoned` entry without `tookMs` means that the step was abandoned between two attempts. The run's output
+    // may still have chunks that the step emitted under an earlier claim. So in that case, create the output writer
+    // even if this claim has not used it.
     if ('call' in entry && entry.call.type === 'step')
       this.outputIf(entry.kind === 'abandoned' && entry.tookMs === undefined)?.confirm(entry, written);
     return written;
@@ -348,8 +356,9 @@ export class Activation implements ExecutingRun {
   }
 
   /**
-   * Executes effects while no other work is in flight. If they only begin sleeps and receives, the run can usually be
-   * suspended immediately. The release then carries their entries, which saves a write.
+   * Executes the kernel's effects when no other work is in flight. If they only begin sleeps and receives, the run can
+   * usually be suspended immediately. Their journal entries are then stored by the request that releases the job, which
+   * saves a write.
    */
   #beginWaits(effects: readonly Effect[]): Next {
     const { journal, kernel } = this;
@@ -378,9 +387,9 @@ export class Activation implements ExecutingRun {
   }
 
   /**
-   * Makes a run stuck whose function has failed under `whenFailed: 'stuck'`. A `paused` entry first records the failure
-   * for a later redrive. That entry must be the last in the journal, so it is written again if a call in flight has
-   * recorded something meanwhile.
+   * Makes the run stuck after its function has failed under `whenFailed: 'stuck'`. It first appends a `paused` entry,
+   * which records the failure for a later redrive. That entry must be the last in the journal, so it is appended again
+   * if a call in flight has recorded something meanwhile.
    */
   async #paused(defect: Defect): Promise<QueueOutcome> {
     while (this.journal.lastKind !== 'paused' || this.work.writes > 0)

@@ -1,4 +1,4 @@
-/** Applies the coordinator's options `around` and `onFailed` to the claims of runs. */
+/** Applies the hooks `around` and `onFailed`, which are options of `Coordinator`, to the claims of runs. */
 import { reasonOf } from '@quorate/patterns/base';
 import type { ClaimedQueueJob, QueueOutcome } from '../../../ports/queue-store.ts';
 import type { Work } from '../../../runtime/handlers/work.ts';

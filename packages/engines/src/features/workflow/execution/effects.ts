@@ -22,7 +22,11 @@ export interface ExecutingRun extends StepRun, ParentRun {
   stuck(defect: Defect): QueueOutcome;
 }
 
-/** @param draining Aborts when the worker stops claiming. No further step starts then. */
+/**
+ * Executes the kernel's effects: writes journal entries, and starts or interrupts steps and child workflows.
+ *
+ * @param draining Aborts when the worker stops claiming. No further step starts then.
+ */
 export function executeEffects(run: ExecutingRun, effects: readonly Effect[], draining: AbortSignal): void {
   const { journal, host, children, work } = run;
   if (draining.aborted && effects.some(({ kind }) => kind === 'run')) work.halt ??= () => RELEASE;

@@ -65,8 +65,8 @@ export function stuckOutcome(
 }
 
 /**
- * Returns the outcome that releases a run whose write to its parent or child the backend refuses for now. The retry
- * delay grows with the time already waited, because each retry adds a note to the journal.
+ * Returns the outcome that releases a run for a later retry, after the backend has temporarily refused a write to the
+ * run's parent or child. The delay grows with the time already waited, because each retry adds a note to the journal.
  */
 export function postponedOutcome(
   { definition: { context, name }, id, journal }: Run & { readonly journal: Journal },
@@ -114,7 +114,8 @@ export function warnOfLeftovers({ definition: { context, name }, id }: Run, host
  * Reports a defect of a suspended run, by posting a message that makes the run stuck when any worker claims it. A
  * failed post is ignored, because the next replay finds the defect again.
  *
- * @param position Identifies the state of the run. It is part of the message's id, so duplicate reports count as one.
+ * @param position A number that identifies how far the run has progressed. It is part of the message's id, so that
+ * repeated reports from the same point count as one.
  */
 export function reportDefect(
   { definition: { context }, store }: Pick<ClaimedRun, 'definition' | 'store'>,

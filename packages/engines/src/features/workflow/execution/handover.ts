@@ -1,4 +1,7 @@
-/** Ends a run. If it leaves signals with `startWith` unreceived, this may begin the next run with the same id. */
+/**
+ * Ends a run. If the run has not received some signals that were sent with `startWith`, a new run with the same id may
+ * begin and receive them. That is called a handover.
+ */
 import type { QueueOutcome } from '../../../ports/queue-store.ts';
 import { shown } from '../../../runtime/errors/engine-error.ts';
 import { FINAL_ERROR } from '../../queue/worker/hooks.ts';
@@ -31,8 +34,8 @@ export async function endRun(
     return restartOutcome(run, host, host.restart.input);
   }
   const finished = { outcome: await checkedResult(definition, data.version, returned), isCancelled };
-  // `journal.finish()` may close the inbox, so it is skipped if a next run begins anyway. It may also read more signals
-  // with `startWith`, which is why the handover is checked again after it.
+  // `next` is set if unreceived `startWith` signals begin a new run with this id. `journal.finish()` is skipped then,
+  // because it may close the inbox. It may also read more `startWith` signals, so check again after it.
   let next = await handoverOutcome(run, host, finished);
   const follows = next === undefined ? await journal.finish() : undefined;
   next ??= await handoverOutcome(run, host, finished);
@@ -54,7 +57,10 @@ function endOf({ definition, journal }: Run, { outcome }: Finished, startsNext: 
   return { [RUN_END]: { hasCompleted: outcome.kind === 'done', tookMs, startsNext } };
 }
 
-/** Returns the positions of the signals for the next run, or none if no run should begin now. */
+/**
+ * Returns the inbox positions of the unreceived `startWith` signals that a new run with the same id must get. An empty
+ * list means that no new run begins.
+ */
 function signalsToPassOn({ data, journal: { messages } }: Run, host: FunctionHost, finished: Finished): number[] {
   if (messages.unread.count === 0 || data.parent !== undefined) return [];
   const signalAt = (position: number) => messages.signals.get(position);
@@ -62,8 +68,9 @@ function signalsToPassOn({ data, journal: { messages } }: Run, host: FunctionHos
   const late = left.filter((position) => signalAt(position)!.isLate);
   const unread = new Set(messages.unread.positions);
   const received = [...messages.signals].filter(([position]) => !unread.has(position)).map(([, signal]) => signal);
-  // Late signals, sent after the function ended, always go to the next run. Earlier ones go there only if this run has
-  // received a `startWith` signal. Otherwise a function that never receives them would start new runs forever.
+  // `late` has the signals that were sent after the function had ended. They always go to the next run. The others in
+  // `left` go there only if this run was not cancelled and has received a `startWith` signal. Without the second
+  // condition, a function that never receives such signals would start new runs forever.
   if (finished.isCancelled || messages.cancellation !== undefined || !hasReceivedStart(data, received)) return late;
   return finished.outcome.kind === 'done' || late.length > 0 ? left : [];
 }

@@ -1,4 +1,7 @@
-/** Decides what the kernel sees of the inbox, and keeps count of what a restart must carry over or remember. */
+/**
+ * Filters and validates the messages of a run's inbox for the kernel. It also tracks the signals and cancellations that
+ * a restart must pass to the next generation.
+ */
 import { reasonOf } from '@quorate/patterns/base';
 import type { WorkflowCallId, WorkflowMessage } from '@quorate/patterns/workflow';
 import { isCallbackFailure } from '../../../runtime/errors/classify.ts';
@@ -12,7 +15,7 @@ import { isObsolete, isStrayCopy, wasReceived } from '../storage/generations.ts'
 import { type Reply, rejectionAddressOf } from '../storage/replies.ts';
 import { UnreadSignals } from '../storage/unread-signals.ts';
 
-/** Thrown if the inbox says that the run is about to be terminated. */
+/** Thrown on reading a `terminate` message in the run's inbox, so that the worker executes no more of the run. */
 export class Terminated extends Error {}
 
 export interface MessagesOptions {
@@ -68,12 +71,18 @@ export class Messages {
     return this.unread.has(signal) || wasReceived(this.#options.data, signal);
   }
 
-  /** Whether a record consists of copies for another generation. They do not count towards the limits of this one. */
+  /**
+   * Whether all messages of an inbox record are signals that a restart has copied for another generation. Such copies
+   * do not count towards this generation's limits.
+   */
   isCopy(messages: readonly Message[]): boolean {
     return messages.every((each) => isStrayCopy(this.#options.data, each));
   }
 
-  /** Returns the messages of the next record, as the kernel must see them. */
+  /**
+   * Tracks the signals and cancellations in the inbox's next record, and returns its messages for the kernel. A message
+   * that the kernel must skip, such as a repeated signal, is replaced by one of kind `ignored`.
+   */
   add(record: string, messages: readonly Message[], checked: Checked = messages): WorkflowMessage<ErrorDetails>[] {
     if (messages[0]?.kind === 'signal') {
       const signals = messages.filter((message) => message.kind === 'signal');

@@ -48,8 +48,9 @@ export async function startFunction(
   if (journal.continued !== undefined) {
     host.observer = await keptPlacesOf(journal.continued.origins, (entries, observer) => {
       const copy = Object.assign(new FunctionHost(context.env), { observer });
-      // This trial replay gets copies of the input and the results. The function may mutate them, and the real
-      // execution below needs them unchanged.
+      // `keptPlacesOf` replays the journal from before the redrive, only to see where the function makes its calls.
+      // Give that replay copies of the input and the results. The function may mutate them, and `host.start()` below
+      // needs them unchanged.
       const own = entries.map((each) =>
         'value' in each ? { ...each, value: storable('a result', each.value) } : each,
       );

@@ -14,13 +14,16 @@ export class PendingWork {
   readonly commits: ((reservation: Promise<Reservation>) => void)[] = [];
   /** The number of steps, writes and messages in flight. */
   inFlight = 0;
-  /** The number of entries and transactions that are being written. The kernel must see them before it decides. */
+  /**
+   * The number of journal entries and transactions that are being written. The activation asks the kernel for its next
+   * action only when this is 0.
+   */
   writes = 0;
   /** Set if any tracked work has failed, or the claim has ended. The activation's loop then throws this error. */
   failure: { readonly error: unknown } | undefined;
   /**
-   * Set once the run must start no more work. When nothing is in flight, the claim ends with the outcome that it
-   * returns.
+   * Set once the run must start no more work. When nothing is in flight, the activation calls this function to get the
+   * outcome that ends the claim.
    */
   halt: (() => QueueOutcome) | undefined;
   readonly #run: Run;

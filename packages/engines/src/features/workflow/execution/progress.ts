@@ -16,7 +16,7 @@ export class RunProgress {
   stepReports = 0;
   #pending: { readonly value: unknown } | undefined;
 
-  /** Throws if the value cannot be stored. */
+  /** Keeps a copy of `value` as the run's latest progress. Throws if the value cannot be stored. */
   report(value: unknown, isFromStep: boolean): void {
     this.#pending = { value: storedCopy('the progress', value ?? null, { maxBytes: MAX_BYTES, dropsMethods: true }) };
     if (!isFromStep) return;

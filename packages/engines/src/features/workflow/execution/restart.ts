@@ -32,7 +32,8 @@ export async function restartOutcome(run: Run, host: FunctionHost, input: unknow
   const { definition, data, journal, id } = run;
   const { context, name, version } = definition;
   const { messages } = journal;
-  // The kernel does not know the signals that their schema has rejected, so those come last in this set.
+  // Collect the inbox positions of the unreceived signals, in the kernel's order of delivery. The kernel never sees a
+  // signal that its schema has rejected, so those come from `messages.unread` and are last.
   const unread = new Set([...host.kernel.unreadSignals, ...messages.unread.positions]);
   return endGeneration(
     run,
@@ -57,11 +58,15 @@ export async function restartOutcome(run: Run, host: FunctionHost, input: unknow
   );
 }
 
-/** What the payload of the next generation is made from. `first` is undefined unless a signal is carried over. */
+/**
+ * The data from which the next generation's payload is built. `first` is the first signal that is copied to that
+ * generation. Despite its type, it is undefined if there is none.
+ */
 type Ending = Omit<Succession, 'code' | 'replacing'>;
 
 /**
- * Returns the release that begins the next generation.
+ * Ends a generation of a run, and returns the release that begins the next one. First it replies `unanswered` to the
+ * requests that are left without a reply, and posts the `carried` signals and `cancellation` again.
  *
  * @param carried The inbox positions of the signals to copy to the next generation, in the order of delivery.
  */
@@ -90,7 +95,8 @@ export async function endGeneration(
   if (copies.length > 0 || cancellation !== undefined) {
     await journal.persist(() => Promise.all(copies.map((message) => store.post(jobId, message))));
     if (cancellation !== undefined) await journal.persist(() => store.post(jobId, cancellation));
-    // Read the copies back. The checkpoint below is then stored only if no failover has lost them.
+    // Read the posted copies back from the inbox. The store accepts the checkpoint below only if it still has all that
+    // this worker has read, so a failover cannot lose the copies unnoticed.
     await journal.refresh();
     const lacksCancellation = cancellation !== undefined && messages.cancellationCount === cancellationCount;
     const stored = [...(messages.copies.get(restartId)?.keys ?? [])];
@@ -123,7 +129,7 @@ async function signalsAt({ store, jobId, data, journal }: Run, positions: Readon
   });
   return [...positions].map((position) => {
     const message = found.get(position);
-    // A failover has changed the inbox.
+    // If this is not the signal that was read at this position before, a failover has changed the inbox.
     if (message?.kind !== 'signal' || message.id !== journal.messages.signals.get(position)?.id) throw claimLost();
     return message;
   });

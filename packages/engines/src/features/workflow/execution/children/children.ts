@@ -42,7 +42,7 @@ interface NewChild extends Child {
 
 /** What children need of the run that starts them. */
 export interface ParentRun extends ClaimedRun {
-  /** The run's key, if that has only one slot. */
+  /** The key of the run's job, if it is an ordered key (one with a single slot). Otherwise undefined. */
   readonly orderedKey: string | undefined;
   /** The application's call that started the run. The run's children inherit the context of that call. */
   readonly caller: Caller;
@@ -67,8 +67,8 @@ const CHECKED_AT_ONCE = 100;
 const HELD_MS = 365 * 86_400_000;
 
 /**
- * A child's result tells its parent until when retention keeps the child's job. This caps that period, because other
- * workers may have a lower `keepMs`.
+ * When a child reports its result, it tells its parent how long retention will keep the child's job. This is the
+ * longest period that it promises, because other workers may have a lower `keepMs`.
  */
 const KEPT_MAX_MS = 60_000;
 
@@ -81,8 +81,8 @@ export function checkChild(context: Context<unknown>, { workflow, options }: Chi
 export class Children {
   readonly #run: ParentRun;
   /**
-   * The children that were started or cancelled under this claim. One that had already ended sends no result, so
-   * `reconcile()` checks them.
+   * The children that were started or cancelled under this claim, by call key. A child that had already ended by then
+   * sends no result, so `reconcile()` reads the jobs of these children.
    */
   readonly #addressed = new Map<string, Child>();
   /** The keys of the calls that were cancelled under this claim. */
@@ -155,9 +155,9 @@ export class Children {
   }
 
   /**
-   * Whether an earlier worker may have requested this child's creation. That request may still arrive, so even a
-   * cancelled child must be created, then cancelled. Always true for format 1 runs, which did not record those
-   * requests.
+   * Whether an earlier worker may have sent a request to add this child's job. That request may still arrive, so even
+   * the child of a cancelled call must be added and then cancelled. Always true for a run without a token (storage
+   * format 1), whose journal does not record those requests.
    */
   #mayExist({ call, workflow }: Child): boolean {
     return this.#run.data.token === undefined || this.#run.journal.hasAnnounced(workflow, this.#idOf(call));
@@ -319,6 +319,7 @@ export class Children {
    * Posts a message to the inbox of a run, with a proof if the backend can lose writes.
    *
    * @param first A lower bound for the position that the message gets in that inbox.
+   * @param keptUntilMs For a child's result: the time before which retention does not delete the child's job.
    */
   async #post(workflow: string, id: string, message: Message, first: number = 0, keptUntilMs?: number): Promise<void> {
     const own = await this.#run.journal.proof();

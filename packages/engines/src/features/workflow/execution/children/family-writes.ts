@@ -28,8 +28,8 @@ import { persistOrPostpone } from '../journal/persist.ts';
 /** The most children whose jobs are read together. It limits the memory that their inputs take. */
 const CHECKED_AT_ONCE = 100;
 /**
- * The most times that one message is posted. If the inbox lacks it every time, the cause is assumed to be that the
- * receiver has restarted, which drops old messages.
+ * The most times that `post` sends one message. It sends again if it cannot find the message in the receiver's inbox.
+ * After this many times, it assumes that the receiver has restarted, which drops old messages.
  */
 const POSTS_MAX = 4;
 
@@ -122,9 +122,9 @@ export async function add(run: Run, store: RunStore, { jobs, retried, proof }: A
 }
 
 /**
- * Whether the jobs that one request has added are still stored. A failover keeps all of them or none, so reading the
- * first is enough. That does not hold across shards, but shards fail over independently, so reading every job would
- * prove nothing either.
+ * Whether the jobs that one request has added are still stored. A failover keeps all of them or none, so this reads
+ * only the first. With queue shards, a failover can keep just some. Reading every job would not help there, because a
+ * shard can fail over at any later time, independently of the parent's journal.
  */
 async function isRequestStored({ journal }: Run, store: RunStore, [first]: readonly NewQueueJob[]): Promise<boolean> {
   const found = await journal.persist(() => store.jobs([first!.id]));
@@ -151,11 +151,11 @@ export async function checkParent({ journal, definition, store, jobId, data }: R
   const isOrphan = async (): Promise<boolean> => {
     const state = await checks.stateOf(proof);
     if (state !== 'gone') return state === 'lost';
-    // A restart of the parent has dropped the record. A parent cancels its unfinished children before it restarts, so a
-    // child that has a cancellation is no orphan.
+    // `gone` means that a restart of the parent has dropped the record that `proof` names. A parent cancels its
+    // unfinished children before it restarts, so a child that has a cancellation is no orphan.
     if (await isCancelled(store, { id: jobId, data: JSON.stringify(data) })) return false;
-    // A failover between the two reads above may have undone both the cancellation and the restart. The record is then
-    // stored again.
+    // The child has no cancellation, but a failover since the first `stateOf` may have undone both the cancellation and
+    // the parent's restart. The parent's record would then be stored again, so check once more.
     return (await checks.stateOf(proof)) !== 'stored';
   };
   if (await journal.persist(isOrphan)) throw new Orphaned();
@@ -180,8 +180,8 @@ export function orphanOutcome({ definition: { context, name }, id }: Run): Queue
 }
 
 /**
- * Reopens a child that was cancelled before it began, if a failover has lost the record that the cancellation's proof
- * names. Returns whether that was the case.
+ * Undoes the cancellation of a child that had not begun, if a failover has lost the parent's journal record that led to
+ * the cancellation. Returns whether it has reopened the child's job.
  */
 export async function revive({ journal }: Run, store: RunStore, job: StoredQueueJob | undefined): Promise<boolean> {
   if (job?.state !== 'cancelled') return false;
@@ -194,7 +194,8 @@ export async function revive({ journal }: Run, store: RunStore, job: StoredQueue
 function isOwn(run: Run, stored: StoredQueueJob, job: NewQueueJob): boolean {
   if (stored.data === job.data) return true;
   const { token, parent } = JSON.parse(stored.data) as RunData;
-  // A run without a token gives its children random ones.
+  // A child's token normally derives from its parent's, so equal tokens identify this run's child. A parent without a
+  // token gives its children random ones, so any run that has a parent counts as its child.
   return run.data.token === undefined ? parent !== undefined : token === (JSON.parse(job.data) as RunData).token;
 }
 
@@ -233,22 +234,23 @@ const reopen = (store: RunStore, { id, data: before }: StoredQueueJob, data: str
 async function replace(store: RunStore, stored: StoredQueueJob, job: NewQueueJob, lost: Proof): Promise<boolean> {
   const { id, redrive } = JSON.parse(stored.data) as RunData;
   if (!isFinished(stored)) {
-    // The cancellation carries the lost proof, so it cannot cancel a replacement that another worker has made.
+    // Another worker may have replaced the orphan already. The cancellation carries the orphan's proof, `lost`, so that
+    // it cannot cancel the replacement.
     await store.cancel(job.id, { ...cancelMessage(store.workflow, id, stored.addedAtMs), proof: lost });
     await store.jobQueue.result(job.id, { waitMaxMs: store.timeoutMs }).catch(() => {});
     const now = await store.job(job.id);
     if (now?.data === stored.data && !isFinished(now)) return false;
   }
-  // A child that became an orphan during a redrive keeps its journal, so it is redriven again. It keeps the epoch of
-  // the lost redrive, and with it the keys of its steps, which may already have run before another failover.
+  // If `redrive` is set, the failover has lost the parent's redrive of this child. The child keeps its journal, so
+  // redrive it again. Reuse the lost redrive's epoch, so that steps that may already have run keep their keys.
   if (redrive === undefined) await reopen(store, stored, job.data);
   else await redriveChild(store, stored, job.data, redrive, redrive.epoch);
   return true;
 }
 
 /**
- * Returns the job ids of the children that retention may have deleted already. It considers those whose results are in
- * the run's inbox at position `from` or later.
+ * Returns the job ids of finished children that retention may have deleted already, according to the `keptUntilMs` in
+ * their results. It reads the results in the run's inbox from position `from` on.
  */
 function deletedChildren({ journal, store, jobId, definition }: Run, from: number): Promise<Set<string>> {
   return journal.persist(async () => {

@@ -8,7 +8,10 @@ import type { Entry, Message, Proof } from '../../storage/format.ts';
 const OUTCOMES: readonly string[] = ['done', 'failed', 'abandoned'];
 
 export class LostSenders {
-  /** Set when a message has been found whose sender's record is lost. The run must then check its children. */
+  /**
+   * Set once `check()` has found a message whose proof names a lost journal record. The run ignores that message, so it
+   * must read its children's jobs to learn their state.
+   */
   needsCheck = false;
   readonly #isLost: (proof: Proof) => Promise<boolean>;
   /** The child calls that have ended. A replay need not check their results again. */
@@ -24,7 +27,10 @@ export class LostSenders {
       this.#ended.add(workflowCallKey(entry.call));
   }
 
-  /** Checks the proofs of all messages in a page of the inbox concurrently, and remembers those that are lost. */
+  /**
+   * Checks the proofs of the messages in a page of the inbox concurrently. Remembers each proof that names a journal
+   * record that a failover has lost.
+   */
   async check(records: readonly string[], journalRead: Promise<unknown> | undefined): Promise<void> {
     const candidates = records.filter((record) => record.includes('"proof"'));
     if (candidates.length === 0) return;

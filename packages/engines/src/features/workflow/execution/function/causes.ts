@@ -2,11 +2,16 @@
 import { fieldOf } from '@quorate/patterns/base';
 import type { WorkflowCauses } from '@quorate/patterns/workflow';
 
-/** The most values to inspect inside one thrown error. Its getters could return new errors forever. */
+/**
+ * The most values that `causesOf` inspects inside one thrown error. An error's getters could return new errors forever.
+ */
 const PARTS_MAX = 1_000_000;
 
 export class CallErrors {
-  /** Maps each error that a call has thrown into the function to the number of that call's outcome. */
+  /**
+   * Maps each error that a call has thrown into the function to the call's outcome number, which is its place in the
+   * order in which the run's calls have ended.
+   */
   readonly #outcomes = new Map<Error, number>();
 
   add(error: Error, outcome: number): Error {

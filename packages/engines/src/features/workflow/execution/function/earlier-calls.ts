@@ -26,7 +26,10 @@ export class EarlierCalls {
     if (this.#unmade.size > 0) this.#unmade.delete(keyOf(call));
   }
 
-  /** Returns whether an earlier claim has run the turn that now begins. */
+  /**
+   * Call this when a turn of the function begins. Returns whether the turn is a replay: the journal has calls that this
+   * execution has not made yet, or records the end of the function.
+   */
   beginTurn(): boolean {
     this.#hasStarted = true;
     return this.#hasEnded || this.#unmade.size > 0;

@@ -39,7 +39,10 @@ import { type Branch, type BranchCall, type CallArguments, type ScopeTarget, sco
 /** What the driver needs to perform a call, and to compensate it. */
 export interface Task extends CallArguments {
   readonly type: WorkflowCall['type'];
-  /** Calls a function in the async context of the call. Set if the call has a callback. */
+  /**
+   * Calls `run` in the async context in which the workflow function made this call. Set only if the call has `work` or
+   * `compensate`.
+   */
   readonly inContext: ((run: () => Promise<void>) => Promise<void>) | undefined;
 }
 
@@ -75,7 +78,7 @@ export function cancellationOf(call: WorkflowCallId, error: ErrorDetails | undef
   return errorFromDetails(error ?? { name: 'AbortError', code: 'cancelled', message });
 }
 
-/** What a function is started with. */
+/** The input and the settings with which `FunctionHost` starts a workflow function. */
 export interface Opening {
   readonly format: number;
   /** The workflow's option `acceptsNewOrder`. It turns off the checks of call order for runs of formats 1 and 2. */
@@ -85,7 +88,8 @@ export interface Opening {
   readonly id: string;
   readonly input: unknown;
   /**
-   * The calls that earlier claims have recorded, for `wf.isReplaying`. Missing in a replay that only checks the code.
+   * The calls that earlier claims have recorded, for `wf.isReplaying`. Undefined for `FunctionHost.replay()`, which
+   * starts no work.
    */
   readonly earlier?: EarlierCalls;
   /** Returns the seed for `wf.random()`. */
@@ -121,7 +125,10 @@ let unwrap = ignore;
 export class FunctionHost implements ScopeTarget {
   readonly kernel: WorkflowReplay<ErrorDetails> = new WorkflowReplay();
   readonly progress: RunProgress = new RunProgress();
-  /** Called when the function misbehaves, which can also happen while its run is waiting. */
+  /**
+   * Called when the function has a defect, such as an invalid `wf` call. That can also happen while the run is
+   * suspended.
+   */
   onDefect: (defect: Defect) => void = ignore;
   /** A step or a child that the function had not awaited when it returned. */
   leftBehind: WorkflowCallId | undefined;
@@ -131,10 +138,14 @@ export class FunctionHost implements ScopeTarget {
   readonly replied: Set<string | undefined> = new Set();
   /** Whether an error that the function throws makes the run stuck instead of failing it (`whenFailed: 'stuck'`). */
   pauses = false;
-  /** Set for the replay of a completed run, because its journal may have no entry for the end of the function. */
+  /**
+   * Set when a finished run is replayed. Its journal may have no entry for the end of the function, so this flag tells
+   * `patched()` to accept only the patches that the journal already has.
+   */
   isFinished = false;
   /**
-   * `startFunction()` sets this and the next two fields. A replay that only checks the code needs no clock or replies.
+   * Returns the backend's time. `startFunction()` sets `nowMs`, `sendReply` and `observer`. A host that only runs
+   * `replay()` needs no clock and sends no replies.
    */
   nowMs: () => number = () => 0;
   sendReply: ScopeTarget['sendReply'] = never;

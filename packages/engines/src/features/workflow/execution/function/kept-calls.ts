@@ -11,13 +11,18 @@ interface Run extends ClaimedRun {
 }
 
 /**
- * Moves the effects that start children to the end. A kept child's result is recorded immediately, and could otherwise
- * win a race against a receive whose signal is among the effects.
+ * Returns the effects with those that start children last. In a redriven run, the result of a kept child is recorded as
+ * soon as its effect is executed. If that effect came earlier, the child could win a race against a `receive` whose
+ * signal is delivered by a later effect of the list.
  */
 export const spawnsLast = <Effect extends { readonly kind: string }>(effects: readonly Effect[]): Effect[] =>
   effects.toSorted((a, b) => Number(a.kind === 'spawn') - Number(b.kind === 'spawn'));
 
-/** Records the outcome of a kept call again. Returns false if the effect does not begin a kept call. */
+/**
+ * If `effect` begins a call that a redrive has kept, this records the call's earlier outcome instead of executing it,
+ * and returns true. A kept sleep or other wait is recorded as one whose time is already up. Returns false for any other
+ * effect.
+ */
 export function recordKept(
   run: Run,
   { kept }: ContinuedJournal<ErrorDetails>,

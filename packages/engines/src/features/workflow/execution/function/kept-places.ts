@@ -29,11 +29,12 @@ function placeInCode(): string {
 }
 
 /**
- * Returns an observer that stops a redriven run from reusing a different call's result. Returns undefined if no kept
- * call may have followed a failure.
+ * Returns an observer that throws if a redriven function makes a kept call from another place in the code than before.
+ * It would otherwise get the result of a different call with the same name. Only calls that may have followed a failure
+ * are checked, and the result is undefined if there are none.
  *
- * @param origins Maps the key of each kept call whose outcome has not been reused yet to the journal that has that
- * outcome.
+ * @param origins Maps the key of each kept call to the entries of the earlier journal that has its outcome. Calls whose
+ * outcomes have already been reused are left out.
  */
 export async function keptPlacesOf(
   origins: ReadonlyMap<string, readonly Entry[]>,
@@ -63,8 +64,9 @@ export async function keptPlacesOf(
   if (late.size === 0) return undefined;
   const made = new Set<string>();
   const visited = new Set<string>();
-  // Detects a kept call that belonged to a later iteration of a loop. `key` is the call that preceded it in the failed
-  // run. The function has not made that call yet, but has made others from the same place in the code.
+  // Whether the redriven function has not made the call `key` yet, but has made another call from the same place in the
+  // code. The function is then in an earlier iteration of a loop. So a kept call that followed `key` in the failed run
+  // belongs to a later iteration, and must not be reused now.
   const isStillToCome = (key: string): boolean =>
     places.has(key) && !made.has(key) && visited.values().some((place) => place.startsWith(places.get(key)!));
   return (call) => {

@@ -35,8 +35,9 @@ const keyOf = (entry: Entry): string =>
   `${entry.kind} ${entry.atMs} ${'call' in entry ? workflowCallKey(entry.call) : ''}`;
 
 /**
- * Keeps the link to an original error while its entry is written. The journal parses each record that it has written
- * before applying it, which creates new objects for the errors.
+ * Preserves the link from an entry's error details to the value that was originally thrown. The journal serialises an
+ * entry and parses it again, which creates new details. Call `written()` before that, and `read()` with the parsed
+ * entry.
  */
 export class WrittenErrors {
   #unread: Map<string, unknown> | undefined;

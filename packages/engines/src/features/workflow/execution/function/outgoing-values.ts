@@ -49,7 +49,7 @@ export class CheckedChunks {
     this.#emit = emit;
   }
 
-  /** Throws if the schema rejects the value synchronously. */
+  /** Validates a chunk, and emits it after all earlier chunks. Throws if the schema rejects it synchronously. */
   add(value: unknown): void {
     const output = validatedEagerly(this.#schema, storable('the chunk', value), 'the chunk', 'workflow');
     if (this.#pending === undefined && !(output instanceof Promise)) this.#emit(output);
@@ -59,7 +59,7 @@ export class CheckedChunks {
     }
   }
 
-  /** Rejects if the schema has rejected a value asynchronously. */
+  /** Waits until all chunks have been validated and emitted. Rejects if the schema has rejected one asynchronously. */
   async drain(): Promise<void> {
     await this.#pending;
   }

@@ -3,8 +3,8 @@ import { fingerprintOf } from '../../../../runtime/fingerprint.ts';
 import type { RunData } from '../../storage/format.ts';
 
 /**
- * Returns the seed of a run's random numbers. It is a digest of the run's token. An exported history contains the seed,
- * and must not reveal the token, from which the keys of steps derive.
+ * Returns the seed of a run's random numbers. The seed is a digest of the run's token, and not the token itself. An
+ * exported history contains the seed, and must not reveal the token, because the keys of steps derive from it.
  */
 export const seedOf = (workflow: string, { id, token, restart }: RunData): string =>
   fingerprintOf([JSON.stringify(['random', token ?? `${workflow}/${id}`, restart?.epoch ?? 0])]).slice(0, 32);

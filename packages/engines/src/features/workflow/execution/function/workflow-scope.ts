@@ -43,8 +43,8 @@ const CHILD_OPTIONS = {
 } as const;
 
 /**
- * The argument checks for the `wf` methods that take no options. The other methods check their arguments as part of the
- * call, so that the error names the call.
+ * How `guardMethods` checks the arguments of the `wf` methods that take no options. The other methods validate their
+ * arguments inside `ScopeTarget.call()`, so that an error includes the name of the step or wait.
  */
 const WITHOUT_OPTIONS = {
   now: throws(),
@@ -63,9 +63,12 @@ export interface CallArguments {
   readonly isCleanup: boolean;
   readonly waitMs?: number | undefined;
   readonly endMs?: number | undefined;
-  /** Builds the result of a receive that returns more than the value of its signal. */
+  /**
+   * Set for `wf.request()`. Builds the request object that the function gets, from the received signal's value and
+   * reply address.
+   */
   readonly wrap?: (value: unknown, replyTo: string | undefined) => unknown;
-  /** The request that a reply answers. */
+  /** For a call that replies to a request: the reply address of that request. */
   readonly replyTo?: string | undefined;
   readonly work?: Callback;
   readonly compensate?: Callback | undefined;
@@ -84,7 +87,7 @@ export interface ChildSpec {
   readonly options: Omit<WorkflowChildOptions, 'compensate' | 'cleanup'>;
 }
 
-/** A call that has not ended, as its branch sees it. */
+/** The callbacks through which a branch of `wf.race()` notifies one of its calls that has not ended. */
 export interface BranchCall {
   /** Called when the branch has lost a race, or is awaited again. */
   review(): void;
@@ -92,7 +95,9 @@ export interface BranchCall {
   stop(): void;
 }
 
-/** A function that was passed to `wf.race()`. */
+/**
+ * The state of one function that was passed to `wf.race()`: its open calls, and whether it has lost or is cancelled.
+ */
 export class Branch {
   readonly #parent: Branch | undefined;
   /** The branch's calls that have not ended, including those of the branches within it. */
@@ -156,7 +161,10 @@ export interface ScopeTarget {
   /** @param validate Returns the input, or throws if it is invalid. */
   requestRestart(validate: () => unknown): Promise<never>;
   sendReply(replyTo: string, outcome: Outcome, name: string): Promise<void>;
-  /** Reports an invalid call, and returns the promise for it. */
+  /**
+   * Reports an invalid `wf` call as a defect. Returns the promise that the call must return: it rejects inside a step,
+   * and never settles in the workflow function.
+   */
   refuse(what: string, error: unknown): Promise<never>;
 }
 

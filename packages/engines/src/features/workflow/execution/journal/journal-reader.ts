@@ -32,7 +32,7 @@ import { persist } from './persist.ts';
 const isCounted = (entry: Entry): boolean =>
   entry.kind !== 'running' && !(entry.kind === 'waiting' && workflowTraitsOf(entry.call).hasLimits);
 
-/** Thrown if a list no longer has a record that was read from it. */
+/** Thrown if the stored journal or inbox no longer has a record that this worker knows, as after a failover. */
 export class Diverged extends EngineError {
   constructor() {
     super('lease-lost', 'the backend has lost records of this run');
@@ -58,7 +58,8 @@ export class JournalReader {
   /** When the run last made progress: the time of its last entry, or of its first note if it has no entry. */
   progressAtMs: number | undefined;
   /**
-   * Buffers the entries of a redriven run while its journal is read. Only the whole journal shows which still apply.
+   * Buffers the entries of a redriven run while its journal is read. A redrive later in the journal can discard earlier
+   * entries, so none is applied until all have been read.
    */
   protected stored: Entry[] | undefined;
   protected run: ClaimedRun;
@@ -71,8 +72,8 @@ export class JournalReader {
   protected readonly errors: WrittenErrors = new WrittenErrors();
   protected readonly waits: OpenWaits = new OpenWaits();
   /**
-   * How many records of the inbox this worker had read when it last wrote to the journal. The store checked in that
-   * write that it had them, so a failover that keeps the write also keeps them.
+   * How many records of the inbox this worker had read when it last wrote to the journal. The store accepted that write
+   * only because it had those records, so a failover that keeps the write also keeps them.
    */
   protected proven: number;
   /** Whether the last read of the inbox showed that the signal queue had no signal left to relay to this run. */
@@ -96,7 +97,7 @@ export class JournalReader {
     });
   }
 
-  /** The number of entries or of messages, whichever is greater. */
+  /** The number of journal entries or of inbox messages, whichever is greater. `entriesMax` limits it. */
   get count(): number {
     return Math.max(this.journalState.count, this.inboxState.count);
   }
@@ -116,7 +117,10 @@ export class JournalReader {
     return this.journalState.length + this.inboxState.length;
   }
 
-  /** The `follows` of a settlement: the store rejects the settlement if its journal is shorter than this. */
+  /**
+   * The value for the field `follows` of the settlement that ends the claim. The store rejects the settlement if the
+   * stored journal has fewer records than this worker knows.
+   */
   get follows(): ListLengths {
     return { journal: this.journalState.length };
   }
@@ -138,7 +142,7 @@ export class JournalReader {
     return this.persist(() => store.reply(jobId, replyTo, reply));
   }
 
-  /** Reads the new messages. Calls must not overlap. */
+  /** Reads the inbox's new messages, and passes them to the kernel. Calls of this method must not overlap. */
   async refresh(): Promise<void> {
     const asOfMs = this.run.definition.context.serverClock.now() - this.run.listsAtClaim.inboxAgeMs;
     this.isStale = false;
@@ -148,8 +152,8 @@ export class JournalReader {
         if (message.kind !== 'cancel') latestMs = Math.max(latestMs, message.atMs);
     };
     let isComplete = await this.read('inbox', this.seen > this.proven, take);
-    // A transaction may have committed a signal before these messages were sent, and that signal may still be in the
-    // signal queue. Relay it now, so that the run sees it in the right order.
+    // A signal that is sent in a transaction waits in the signal queue until it is relayed to the inbox. Such a signal
+    // may be older than the messages just read. Relay it now, so that the run sees them in the right order.
     if (isComplete && latestMs > Number.NEGATIVE_INFINITY && !this.#wasAllRelayed) {
       await this.relayCommitted(latestMs);
       this.isStale = false;

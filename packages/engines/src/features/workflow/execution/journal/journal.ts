@@ -28,7 +28,8 @@ export interface Reservation {
   /** Call this once the transaction has committed. It passes the transaction's entry to the kernel. */
   confirm(): void;
   /**
-   * Call this if the transaction has failed, but may have committed. Writes `entry` only if the position is still free.
+   * Call this if the transaction has reported an error, but may have committed. It writes `entry` unless the
+   * transaction's own entry is at the reserved position, and passes the stored one to the kernel.
    */
   resolve(entry: Entry): Promise<void>;
   end(): void;
@@ -37,8 +38,8 @@ export interface Reservation {
 export const claimLost = (): EngineError => new EngineError('lease-lost', 'this worker no longer has the run');
 
 /**
- * The longest record that a proof may name, because each child reads that record. If the last record is longer, a
- * checkpoint is written, and the proof names the checkpoint.
+ * The length of the longest journal record that a proof may name. Each child reads the named record, so it should be
+ * short. If the journal's last record is longer, `proof()` writes a checkpoint and names that.
  */
 const PROOF_MAX_LENGTH = 2000;
 
@@ -54,8 +55,9 @@ interface OpenRecord {
   length: number;
   closesInbox: boolean;
   /**
-   * Set if the record has the timeout of a receive, or the end of a sleep while a receive is open. `untilMs` is the
-   * latest of those deadlines. `seen` is how many records of the inbox had been read at the first of them.
+   * Set if the record has entries that a signal from a transaction could have prevented: the timeout of a `receive`, or
+   * the end of a sleep while a `receive` is open. `untilMs` is the latest deadline of those calls. `seen` is how many
+   * records of the inbox had been read when the first such entry was added.
    */
   timeout: { readonly untilMs: number; readonly seen: number } | undefined;
 }
@@ -63,10 +65,15 @@ interface OpenRecord {
 export class Journal extends JournalReader {
   hasWritten = false;
   #open: { readonly record: OpenRecord; readonly written: Promise<void> } | undefined;
-  /** Settles when all writes so far have. After a failure, all later ones fail too. */
+  /** Settles when all journal writes so far have ended. Once a write has failed, all later writes fail too. */
   #tail: Promise<void> = Promise.resolve();
 
-  /** Reads the journal and the inbox. A run that has exceeded its limits is read only in part. */
+  /**
+   * Reads the journal and the inbox, and records a pending redrive in the journal. A run that has exceeded its limits
+   * is read only in part.
+   *
+   * @param beforeRedrive Awaited before the entry of a pending redrive is written.
+   */
   async load(beforeRedrive: (calls: readonly CallWithEpoch[]) => Promise<void>): Promise<void> {
     if (this.run.data.redrive === undefined) return void (await Promise.all([this.readJournal(false), this.refresh()]));
     this.stored = [];
@@ -115,9 +122,10 @@ export class Journal extends JournalReader {
   }
 
   /**
-   * Resolves when the entry is durable. Entries keep the order of these calls.
+   * Appends an entry to the journal, and resolves when it is durable. Entries are stored in the order of these calls.
    *
-   * @param isRestarting Whether the run goes on after the end of its function, and so still accepts signals.
+   * @param isRestarting Whether the function has returned `wf.restart()`. Its `returned` entry then leaves the inbox
+   * open for signals, instead of closing it.
    */
   append(entry: Entry, isRestarting: boolean = false): Promise<void> {
     const { record, written } = this.#join(entry);
@@ -132,11 +140,11 @@ export class Journal extends JournalReader {
   }
 
   /**
-   * Passes entries to the kernel before they are durable, and returns the write that stores them. The caller must pass
-   * that write to `send` or to the settlement. Returns undefined, and does nothing, if the entries must go through
-   * `append`.
+   * Passes entries to the kernel before they are durable, and returns the write that will store them. The caller must
+   * pass that write to `send`, or include it in the settlement that ends the claim. Returns undefined, and does
+   * nothing, if the entries are too long or the inbox has had new records since the last write. Use `append` then.
    *
-   * The entries must deliver nothing to the function, and no other write may be in flight.
+   * The entries must deliver no outcome to the workflow function, and no other write may be in flight.
    */
   anticipate(entries: readonly Entry[]): JournalWrite | undefined {
     const write = this.#writeOf(`[${entries.map((entry) => this.#textOf(entry))}]`);
@@ -172,7 +180,8 @@ export class Journal extends JournalReader {
    * `follows` of the settlement: the minimum length of the stored journal, and the maximum length of the inbox.
    */
   async finish(): Promise<ListLengths> {
-    // The usual case needs no write. If a signal arrives now, the store rejects the completion, and the run replays.
+    // Usually the run has no unreceived signals and no new messages, and needs no write. If a signal arrives from now
+    // on, the inbox exceeds the returned length. The store then rejects the completion, and the run is replayed.
     if (this.messages.unread.count === 0 && !this.isStale && this.seen === this.proven)
       return { journal: this.journalState.length, inbox: this.seen };
     const { record, written } = this.#join({ kind: 'checkpoint', atMs: this.#nowMs });
@@ -232,8 +241,9 @@ export class Journal extends JournalReader {
   }
 
   /**
-   * Runs before a timeout is recorded. Throws if a transaction committed a signal before the deadline, and the kernel
-   * had not seen that signal. The run is then released, and its replay receives the signal.
+   * Checks that a timeout may be recorded. Throws if a transaction committed a signal by the deadline `untilMs`, and
+   * that signal is not among the first `seen` records of the inbox. The run is then released, and its replay receives
+   * the signal instead of timing out.
    */
   async #checkTimeout({ untilMs, seen }: NonNullable<OpenRecord['timeout']>): Promise<void> {
     const { store, jobId } = this.run;

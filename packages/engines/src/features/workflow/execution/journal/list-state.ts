@@ -26,7 +26,10 @@ export class ListState {
     this.sizeBytes += byteLength(record);
   }
 
-  /** Compares a record with the last known one. A store may return other JSON text for a record than was written. */
+  /**
+   * Whether `record` equals the last known record. If their texts differ, both are normalised first, because a store
+   * may reformat the JSON that was written.
+   */
   endsWith(record: string | undefined): boolean {
     const normalised = (text: string = 'null'): string => JSON.stringify(JSON.parse(text));
     return record === this.last || normalised(record) === normalised(this.last);

@@ -1,6 +1,6 @@
 /**
- * A claim's response includes the ends of the run's journal and inbox. This serves the first read of each list from
- * that response, which saves a request.
+ * The response to a claim includes the length and the last record of the run's journal and inbox. `ListsAtClaim` serves
+ * the first read of each list from that response if it can, which saves a request.
  */
 import type { ClaimedLists, JournalRead } from '../../../../ports/journal-store.ts';
 import type { Context } from '../../../../runtime/context.ts';
@@ -8,9 +8,9 @@ import type { HeldJob } from '../../../queue/worker/attempt.ts';
 import type { Records } from '../../storage/run-batches.ts';
 
 /**
- * How long the inbox from the claim's response may be used. A run that waits longer for a worker slot reads its inbox
- * again, because it may have been cancelled meanwhile. The time counts from the response's arrival, since a new read
- * would spend just as long in transit. The journal needs no limit, because only the claim's holder can change it.
+ * How long after a claim's response has arrived its copy of the inbox may be used. A run that waits longer for a worker
+ * slot reads its inbox from the store, because it may have been cancelled meanwhile. The copy of the journal needs no
+ * limit, because only the claim's holder can change the journal.
  */
 const WAIT_MAX_MS = 20;
 
@@ -27,13 +27,17 @@ export class ListsAtClaim {
   }
 
   /**
-   * The age of the data that the next read of the inbox returns: the time since the claim, or 0 if the store is asked.
+   * How old the result of the next read of the inbox will be. It is the time since the claim if the claim's response
+   * will serve that read, and 0 if the store will.
    */
   get inboxAgeMs(): number {
     return this.#has('inbox') ? this.#now - this.#claim.claimedAt : 0;
   }
 
-  /** Call this when the lists are known to have changed. */
+  /**
+   * Drops the data from the claim's response, so that all reads go to the store. Call this when the run's journal or
+   * inbox is known to have changed.
+   */
   discard(): void {
     this.#lists = undefined;
   }

@@ -40,8 +40,8 @@ export function persist<T>(run: Run, send: () => Promise<T>, sizeBytes: number =
     retryIf: (error) => {
       if (run.isOver || context.shutdown.closed.aborted || error instanceof Postponed) return false;
       if (isLasting(error)) {
-        // If a small write is refused without a known reason, the database user's privileges may be changing just now.
-        // So it is retried for `DENIED_MS`.
+        // `isDenied` holds for a small write that was refused without a known reason. The database user's privileges
+        // may be changing just now, so retry such a write for `DENIED_MS` before giving up.
         const now = context.env.clock.monotonic();
         refusedAt ??= now;
         if (!isDenied(error, sizeBytes) || now - refusedAt >= DENIED_MS) return false;

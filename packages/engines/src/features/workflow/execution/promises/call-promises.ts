@@ -30,7 +30,10 @@ const rivals = new WeakMap<object, Link[]>();
  * the promise's `then()` next.
  */
 let lastRead: Link | undefined;
-/** Set while this file calls a native method, which also reads `constructor`. */
+/**
+ * True while this file calls a native `then()` or `finally()`. Those read the promise's `constructor`, and such a read
+ * must not count as an `await`.
+ */
 let isNative = false;
 
 /** Throws if the global `Promise` is frozen, or is an implementation whose callbacks could run after a turn has ended. */
@@ -59,7 +62,8 @@ function natively<T>(call: () => T): T {
 
 /**
  * Whether a callback is the built-in `resolve` or `reject` function of a promise. Those have no name and no source
- * text. A promise settles only once, so the members of a race that share one of them compete.
+ * text. If the same such function is passed to the `then()` of several promises, those promises are in a race, because
+ * only its first call has an effect.
  */
 const isResolver = (callback: unknown): callback is Callback =>
   typeof callback === 'function' &&
@@ -67,7 +71,8 @@ const isResolver = (callback: unknown): callback is Callback =>
   /^function ?\(\) \{\s*\[native code\]\s*\}$/.test(Function.prototype.toString.call(callback));
 
 /**
- * Records the last read of a promise's `constructor` as an `await` of that promise. Call this at the end of each turn.
+ * Counts `lastRead`, the promise whose `constructor` was read last, as awaited by the workflow function. An `await`
+ * reads that property, and no combinator's `then()` has followed the read. Also call this at the end of each turn.
  */
 export function countAwait(): void {
   lastRead?.addUser();
@@ -138,7 +143,10 @@ function attach<T>(promise: Promise<T>, link: Link): Promise<T> {
   return Object.setPrototypeOf(promise, PROTOTYPE);
 }
 
-/** Starts to track how the function uses the promise of a call. The process never sees its rejection as unhandled. */
+/**
+ * Starts to track how the workflow function uses `promise`, and reports that to `origin`. Returns `promise`. The
+ * process never sees its rejection as unhandled.
+ */
 export const follow = <T>(promise: Promise<T>, origin: Origin): Promise<T> => attach(promise, new Link([], origin));
 
 /**
@@ -149,10 +157,13 @@ export function followMember(value: unknown): unknown {
   return races === undefined ? value : follow(value as Promise<unknown>, races.addRacer());
 }
 
-/** Whether `value` is the promise of a call, or derives from one. */
+/** Whether `value` is the promise of a `wf` call or of a branch of `wf.race()`, or derives only from such promises. */
 export const isCancellable = (value: unknown): boolean => links.get(value)?.isCancellable === true;
 
-/** Like `Promise.race()`, for promises that `follow()` tracks. Once the race is decided, it cancels their calls. */
+/**
+ * Like `Promise.race()`, for promises that `follow()` tracks. Once the race is decided, it cancels the calls behind the
+ * losing members.
+ */
 export function raceOf(members: readonly Promise<unknown>[]): Promise<unknown> {
   const sources = members.map((member) => links.get(member)!);
   const race = new Promise((resolve, reject) => {

@@ -9,7 +9,10 @@ export interface PromiseField<T> {
   set(promise: Promise<unknown>, value: T): void;
 }
 
-/** A subclass defines its private fields on the object that this constructor returns. */
+/**
+ * A base class whose constructor returns `target` instead of a new object. Constructing a subclass therefore adds the
+ * subclass's private fields to `target`.
+ */
 class Existing {
   constructor(target: object) {
     // biome-ignore lint/correctness/noConstructorReturn: that is its purpose
@@ -19,7 +22,7 @@ class Existing {
 
 /** Creates a private field that can be set on any promise. The application cannot see it. */
 export function promiseField<T>(): PromiseField<T> {
-  // A runtime may refuse to add a field to a frozen promise.
+  // Holds the values of frozen promises, because a runtime may refuse to add a private field to those.
   const frozen = new WeakMap<object, T>();
   class Field extends Existing {
     #value: T | undefined;

@@ -1,11 +1,18 @@
-/** The dependencies between the promises of a function's calls. They show which calls it is still waiting for. */
+/**
+ * Tracks the dependencies between the promises of a workflow function, which show the calls that it still waits for.
+ */
 
 /**
- * The callbacks of whatever settles the first promise of a chain: a call, a branch of `wf.race()` or an async function.
+ * The callbacks of the producer of a tracked promise, which is a `wf` call, a branch of `wf.race()` or an async
+ * function. They tell the producer how its promise, and those derived from it, are used.
  */
 export interface Origin {
   setAwaited?(isAwaited: boolean): void;
-  /** @param hasCallback Whether the function has passed a callback of its own to `then()`. */
+  /**
+   * Called when the workflow function uses the promise.
+   *
+   * @param hasCallback Whether the function has passed a callback of its own to `then()`.
+   */
   used?(hasCallback: boolean): void;
   settled?(): void;
   /** Cancels the call or the branch. Missing for the promise of an async function, which cannot be cancelled. */
@@ -33,10 +40,13 @@ export class Link {
    * If this promise comes from `then()`: the promise that the callback has returned, and that this one now waits for.
    */
   #next: Link | undefined;
-  /** The number of `await`s, and of derived promises that are awaited. Undefined until there has been one. */
+  /**
+   * How many users wait for this promise. Each `await` of it counts, and so does each derived promise that is itself
+   * awaited. Undefined until the promise has had a user.
+   */
   #users: number | undefined;
   #isSettled = false;
-  /** Whether its callbacks belong to a race that has been decided. */
+  /** Whether this promise comes from a `then()` through which a member joined a race, and another member has won. */
   #hasLost = false;
 
   constructor(sources: readonly Link[], origin?: Origin) {
@@ -66,7 +76,8 @@ export class Link {
   use(hasCallback: boolean): void {
     for (let link: Link | undefined = this; link !== undefined; link = link.#sources[0]) {
       link.#origin?.used?.(hasCallback);
-      // The members of `wf.race()` were used when it was called.
+      // Only the promise of a `wf.race()` has several sources. Stop there, because `raceOf` has already called `use` on
+      // each member.
       if (link.#sources.length > 1) return;
     }
   }

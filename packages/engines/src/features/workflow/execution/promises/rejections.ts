@@ -14,7 +14,7 @@ import { promiseField } from './promise-field.ts';
 /** The most unhandled rejections that one function keeps. Only the first is reported. */
 const REJECTIONS_MAX = 100;
 
-/** The hook checks the free stack space each time workflow code has created this many promises in one microtask. */
+/** `HOOKS.init` checks the free stack space each time workflow code has created this many promises in one microtask. */
 const PROMISES_PER_CHECK = 32;
 /**
  * An argument list that takes 128 KiB of the stack. A call with it throws if less space is left. It consists of
@@ -22,11 +22,14 @@ const PROMISES_PER_CHECK = 32;
  */
 const STACK_RESERVE: readonly number[] = /* @__PURE__ */ Array.from(/* @__PURE__ */ new Uint8Array(16_384));
 
-/** The promises of one workflow function. */
+/** Collects the unhandled rejections of the promises that one workflow function creates. */
 export class PromiseOwner {
-  /** The errors of its rejected promises that have no handler yet. */
+  /** The errors of the workflow function's rejected promises that have no handler yet. */
   readonly unhandled: Map<Promise<unknown>, unknown> = new Map();
-  /** Called if the function is about to overflow the stack. The hooks do not see the promises that it then makes. */
+  /**
+   * Called if the workflow function is about to overflow the stack. Its new promises are then not tracked until the
+   * next microtask.
+   */
   onOverflow: (() => void) | undefined;
   readonly #isExpected: (error: unknown) => boolean;
 
@@ -77,7 +80,10 @@ function excuseThrown(event: { readonly reason: unknown; preventDefault(): void 
 export const isPlainPromise = (value: unknown): value is Promise<unknown> =>
   value instanceof Promise && Object.getPrototypeOf(value) === Promise.prototype;
 
-/** Like `then`, but the hooks ignore it, so a rejection still counts as one that the workflow has not handled. */
+/**
+ * Like `promise.then()`, but the promise hooks ignore this call. So `onRejected` does not count as the workflow's
+ * handler of a rejection.
+ */
 export function observe(
   promise: Promise<unknown>,
   onResolved: (() => void) | undefined,
@@ -125,8 +131,9 @@ const HOOKS = {
 };
 
 /**
- * Replaces `HOOKS` until the next microtask when the stack is almost full. It has no `init` hook, so the overflow
- * happens in workflow code, where it is an ordinary exception.
+ * The promise hooks that replace `HOOKS` until the next microtask when the stack is almost full. An overflow inside a
+ * hook would end the process. These have no `init`, so the overflow happens in workflow code, where it is an ordinary
+ * exception.
  */
 const UNTIL_NEXT_JOB = {
   before(promise: Promise<unknown>): void {
@@ -153,7 +160,8 @@ export function watchPromises(): () => void {
     // Bun has `promiseHooks.createHook`, but it throws.
   }
   const events = globalThis as { addEventListener?(type: string, listener: typeof excuseThrown): void };
-  // Deno fires the event after the turn, so the listener is never removed. Adding it again has no effect.
+  // Deno has no promise hooks, so listen for unhandled rejections instead. Deno fires that event after the turn, so the
+  // listener is never removed. Adding it again has no effect.
   if (stopHooks === undefined) events.addEventListener?.('unhandledrejection', excuseThrown);
   return () => {
     stopHooks?.();

@@ -10,22 +10,27 @@ import type { WorkflowReplay } from '@quorate/patterns/workflow';
 import { invalid } from '../../../../runtime/errors/engine-error.ts';
 
 /**
- * The name of an internal patch, as for `wf.patched()`. It marks a journal whose concurrent calls with one name were
- * all first made without delayed `await`s, so that their order needs no check.
+ * The name of an internal patch, as for `wf.patched()`. The Quorate version that wrote storage format 2 delayed some
+ * `await`s, which could reorder concurrent calls with one name. This patch in a journal shows that that version made no
+ * such calls in the run, so `CallOrder` need not check their order.
  */
 const NATIVE_ORDER = 'quorate/native-order';
 
 export const RECEIVE_ADVICE =
   'the release that started this run served them in their order, unless the first had lost a race. If it has, use wf.race(). To give the signal to the later one, set acceptsNewOrder on the workflow. Then redrive the run';
 
-/** A call, and the one before it in its part of the function. */
+/**
+ * A call that the workflow function has made. `previous` is the call before it in the same turn and the same chain of
+ * `await`s.
+ */
 interface Made {
   readonly turn: object;
   readonly previous: Made | undefined;
 }
 
 /**
- * The latest call that the running code is certain to follow. Code after an `await` inherits it through its context.
+ * Holds the latest `wf` call in the current async context. Code after an `await` inherits the value, so the running
+ * code is certain to come after that call.
  */
 let lastCall: AsyncLocalStorage<Made> | undefined;
 
@@ -62,8 +67,9 @@ export class CallOrder {
     if (namesake === undefined) return;
     for (let earlier = made.previous; earlier !== undefined; earlier = earlier.previous)
       if (earlier === namesake) return;
-    // The order is safe if the older release cannot have run this turn: the run is new, or the turn follows an outcome
-    // that this worker has recorded. The patch records that for later replays.
+    // Two concurrent calls have the same name. Their order is safe if the Quorate version that wrote format 2 cannot
+    // have run this turn: the run is new, or the turn follows an outcome that this worker has recorded. The patch
+    // `NATIVE_ORDER` records that for later replays.
     if ((this.#isNew || this.#kernel.hasCaughtUp) && this.#kernel.patched(NATIVE_ORDER)) return;
     throw invalid(
       'concurrent parts of the function make this call, and the release that started the run may have numbered them in another order, which would swap their results. If each part awaits the same things before the call, set acceptsNewOrder on the workflow. Otherwise make the calls in the order of the timeline, without an await between them. Then redrive the run',

@@ -54,8 +54,8 @@ export function eventAfter(failed: FailedAttempt, thrown: unknown): WorkflowCall
   const { definition, runId, task, request } = failed;
   const { context, name, attempts } = definition;
   const error = detailsOfThrown(thrown);
-  // `isRefused` means that the step had no effect. An error of Quorate does not prove that: its `outcome` covers only
-  // the one Quorate call, and not what the step did before it.
+  // `isRefused` means that the step had no effect, which a permanent error can declare with `outcome: 'not-applied'`.
+  // Quorate's own errors do not count: their `outcome` covers one Quorate call, and not the step's earlier work.
   const isRefused = isPermanent(thrown) && fieldOf(thrown, 'outcome') === 'not-applied' && !isQuorateError(thrown);
   if (failed.isCancelled) return { kind: 'abandoned', error, ...(isRefused && { isRefused }) };
   const isCompensation = request.call.type === 'compensation';

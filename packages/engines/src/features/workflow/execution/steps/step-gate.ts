@@ -21,15 +21,16 @@ import { linesOf, type Stage, StepLines, type WaitingStep } from './step-lines.t
 const WAIT = new Operation('workflow.wait');
 
 /**
- * A step whose ticket has a slot, but which gets no semaphore permit, tries again after this fraction of the time that
- * it has waited. It must poll, because a permit's holder that never had a ticket wakes no step when it ends.
+ * A step can reach its turn in a line and still find no free semaphore permit. It then tries again after this fraction
+ * of the time that it has waited. It must poll, because a step that got its permit without waiting in the line wakes no
+ * other step when it ends.
  */
 const POLL_FRACTION = 0.05;
 const POLL_MIN_MS = 100;
 const POLL_MAX_MS = 5000;
 /**
- * A step that waits in a line checks its ticket after this time, in case a failover has lost the ticket. If it has
- * already waited longer, the interval is the time waited.
+ * The minimum interval at which a step that waits in a line checks its ticket, in case a failover has lost the ticket.
+ * Once the step has waited longer than this, the interval equals the time that it has waited.
  */
 const SLEEP_MIN_MS = 600_000;
 /** The bounds of the interval at which an executing run checks whether the tickets of its waiting steps have a slot. */
@@ -70,7 +71,10 @@ export interface Admission {
   end(): void;
 }
 
-/** The milliseconds until a refused step tries again, or `in-line` if it waits for its turn. */
+/**
+ * How long a step that a limit has refused must wait: a delay in milliseconds, or `in-line` if it waits in a line until
+ * its ticket has a slot.
+ */
 type Refusal = number | 'in-line';
 
 export class StepGate {
@@ -166,7 +170,8 @@ export class StepGate {
     if (usage?.taken === false) {
       await permit?.[Symbol.asyncDispose]();
       const rest = lines.slice(lines.findLastIndex(({ stage }) => stages.includes(stage)) + 1);
-      // Without this minimum, all woken steps of a high rate limit would come back for each single token.
+      // `leastMs` is the minimum retry delay. A high rate limit has a tiny `retryAfterMs`, so all woken steps would
+      // otherwise retry for each single token.
       const leastMs = Math.min(POLL_MIN_MS, POLL_FRACTION * rateLimit!.windowMs);
       return rest.length > 0 ? join(rest) : Math.max(leastMs, usage.retryAfterMs);
     }

@@ -17,20 +17,25 @@ export type Stage = (typeof STAGES)[number];
 
 export type WaitingStep = readonly [workflow: string, jobId: string, callKey: string];
 
-/** The time allowed for waking a step. A rate limit's line has as many slots as the limit admits steps in this time. */
+/**
+ * The time allowed for waking a waiting step. A rate limit's line has as many slots as the limit admits steps in this
+ * time, so that enough steps are awake to use the whole rate.
+ */
 const WAKE_MS = 300;
 /**
- * How long after its ticket got a slot a step is first checked, to see whether it still needs the ticket. The first
- * value is for a step that has been woken, the second for one that has moved on to wait in another line.
+ * Once a step's ticket has a slot in a line, the line checks after a delay whether the step still needs the ticket.
+ * `WOKEN_CHECK_MS` is that delay in the step's last line, where the step is woken. `WAITING_CHECK_MS` is the delay in
+ * an earlier line, where the step moves on to wait in the next one.
  */
 const WOKEN_CHECK_MS = 1000;
 const WAITING_CHECK_MS = 10_000;
 
 /**
- * Returns the lines that a step passes, in order:
+ * Returns the lines in which a step with these limits waits, in order. `key` identifies the step's `concurrencyKey`, or
+ * else its workflow and name.
  *
- * - `permit` waits for the concurrency limit of `key`. This line is separate for each rate limit, so that one
- *   rate limit cannot block the steps of another.
+ * - `permit` waits for the concurrency limit of `key`. This line is separate for each rate limit, so that one rate
+ *   limit cannot block the steps of another.
  * - `share` lets only a few steps of `key` into the next line, so that keys take turns.
  * - `rate` waits for the rate limit, and is shared by all keys.
  */
