@@ -23,12 +23,13 @@ export function companionQueueOf(prefix: string, owner: string): string {
   return new TextEncoder().encode(name).length <= NAME_MAX_BYTES ? name : prefix + HASH_MARK + fingerprintOf([owner]);
 }
 
-/** The companions of one coordinator that have no worker yet. */
+/** Tracks the companion queues of one `Coordinator` that are on standby: their workers start only with a first job. */
 export class Companions {
   readonly standingBy: Map<string, Set<{ start(): void }>> = new Map();
 
   /**
-   * Starts the worker of a companion on standby. Called when this process adds a job to it, to save waiting for a poll.
+   * Starts the worker of the companion queue `queue`, if it is on standby. Call it after adding a job to that queue, so
+   * that the job does not wait for the next poll.
    */
   wake(queue: string): void {
     for (const standby of this.standingBy.get(queue) ?? []) standby.start();

@@ -11,16 +11,16 @@ import { checkName } from '../../runtime/validation/arguments.ts';
 const STORED_ID = /^[\da-f]{24}$/;
 
 const TICK_MS = 256;
-/** The counter starts below this, so that it seldom wraps around within a tick. */
+/** The counter in a job id restarts every `TICK_MS` at a random value below this, so its 16 bits seldom overflow. */
 const COUNTER_START_MAX = 2 ** 15;
 
 /**
- * A generated id has the time, a counter and 48 random bits. The counter starts at a random value in each tick, which
- * makes collisions between processes rarer.
+ * Generates job ids. An id consists of the time in ticks of `TICK_MS`, a 16-bit counter and 48 random bits. The counter
+ * starts at a random value in each tick, which makes collisions between processes rarer.
  *
- * The counter's last hexadecimal digit is stored first, so the ids of one process form 16 ascending sequences. A batch
- * of jobs is then a few ranges of an index. With a single sequence, jobs that run together would share an index page,
- * and serializable transactions that complete them would conflict on PostgreSQL.
+ * The counter's last hexadecimal digit is stored first, so consecutive ids are spread over 16 ascending sequences. With
+ * a single sequence, jobs that run together would share an index page, and serializable transactions that complete them
+ * would conflict on PostgreSQL. With 16, adding many jobs still writes to only a few index ranges.
  */
 class JobIds {
   readonly #bytes = new Uint8Array(12);
@@ -44,7 +44,11 @@ export const newJobId = (env: EngineEnv): string => stateOf(env, JobIds).next(en
 
 export const storedIdOf = (queue: string, chosenId: string): string => fingerprintOf([queue, chosenId]).slice(0, 24);
 
-/** The ids under which a job may be stored. A chosen id can look like a generated one, as those of MongoDB do. */
+/**
+ * Returns the ids under which the job that the application calls `id` may be stored. An id that the application chose
+ * is stored as a hash, and a generated id as it is. If `id` has 24 hexadecimal digits, it may be either kind (MongoDB's
+ * ids look like that), so both forms are returned.
+ */
 export function storedIdsOf(queue: string, id: string): string[] {
   const derived = storedIdOf(queue, checkName(id, 'id'));
   return STORED_ID.test(id) ? [id, derived] : [derived];

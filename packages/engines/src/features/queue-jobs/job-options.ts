@@ -36,13 +36,14 @@ export interface QueueJobOptions extends QueueDelay, WhenUsedOptions {
    * same value for all jobs of a key. Default 1.
    */
   readonly keyConcurrentMax?: number | undefined;
-  /** If a job with this value has not started yet, nothing is added, and its id is returned. */
+  /** If a job with the same dedupe key has not started yet, `add()` adds nothing and returns that job's id. */
   readonly dedupeKey?: string | undefined;
   /**
-   * With `dedupeKey`: the existing job takes over the new payload, delay, `attemptsMax`, `runMaxMs` and context. If
-   * that job has started, the new one waits for it, like a job with the same `key`. Each `key` has a debounce of its
-   * own. With `waitMaxMs`, a job is due at most that many milliseconds after it was first added, however often it is
-   * replaced. It cannot be combined with a `keyConcurrentMax` above 1. Default false.
+   * Requires `dedupeKey`. If a job with that dedupe key has not started yet, it takes over the new job's payload,
+   * delay, `attemptsMax`, `runMaxMs` and context. If it has started, the new job is added and waits for it to finish.
+   * Jobs with different `key`s are debounced separately. With `waitMaxMs`, a job is due at most that many milliseconds
+   * after it was first added, however often it is replaced. This option cannot be combined with a `keyConcurrentMax`
+   * above 1. Default false.
    */
   readonly debounce?: boolean | { readonly waitMaxMs?: number | undefined } | undefined;
   /** Overrides the worker's `attemptsMax` for this job. */
@@ -86,7 +87,7 @@ export const JOB_OPTIONS: { readonly add: Names<QueueJobOptions> } & {
   readonly [C in Caller]: Names<JobOptionsFor<C>>;
 } = { add: namesFor(), schedule: namesFor('schedule'), start: namesFor('start'), child: namesFor('child') };
 
-/** Copies the options of a job out of a caller's options. */
+/** Returns a copy of `options` with only the job options that `caller` accepts. */
 export function jobOptionsFor<C extends Caller>(caller: C, options: JobOptionsFor<C>): JobOptionsFor<C> {
   const picked: Record<string, unknown> = {};
   for (const name in JOB_OPTIONS[caller]) picked[name] = (options as Record<string, unknown>)[name];

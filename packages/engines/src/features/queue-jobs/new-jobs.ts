@@ -33,7 +33,10 @@ export interface StoredOptions extends Caller {
   readonly runMaxMs?: number | undefined;
   /** The id that the application chose. */
   readonly id?: string | undefined;
-  /** A claim frees the dedupe key in the store. The worker passes it back if the job does not start. */
+  /**
+   * A copy of the job's dedupe key. The store frees that key when the job is claimed. If the worker releases the job
+   * without starting it, it passes this copy to the store, which restores the key.
+   */
   readonly dedupeKey?: string | undefined;
   readonly log?: readonly StoredLogLine[] | undefined;
   readonly errors?: readonly StoredError[] | undefined;
@@ -47,7 +50,10 @@ export interface StoredOptions extends Caller {
  * job's options, and removed when the attempt ends without a crash.
  */
 export interface IsolationNote {
-  /** The job's attempts minus its crashes. If that has changed, the job has made progress, and the note is obsolete. */
+  /**
+   * The job's attempts minus its crashes when the note was written. If that number has changed, an attempt has ended
+   * without a crash, and the note is obsolete.
+   */
   readonly attempts: number;
   /** The number of isolated attempts that have started. */
   readonly rounds: number;
@@ -69,11 +75,14 @@ export interface StoredError extends Omit<StoredLogLine, 'message'> {
 /** The fields of {@link StoredOptions} that contain data of the application. */
 export const HISTORY_FIELDS: readonly string[] = ['log', 'errors'];
 
-/** Parses a job's stored options. With a codec, they lack the log and the errors, which `historyIn` returns. */
+/**
+ * Parses a job's stored options. If the application has a codec, the result lacks `log` and `errors`, which are stored
+ * encoded. Use `historyIn` to read them.
+ */
 export const optionsIn = (text: string | undefined): StoredOptions =>
   (text === undefined ? undefined : JSON.parse(text)) ?? {};
 
-/** Like `optionsIn`, with the log and the errors. A field that cannot be decoded stays as it is stored. */
+/** Parses a job's stored options, and decodes `log` and `errors`. A field that cannot be decoded stays as stored. */
 export function historyIn(values: Values, text: string | undefined): StoredOptions {
   let options = optionsIn(text);
   if (text === undefined) return options;
@@ -85,8 +94,9 @@ export function historyIn(values: Values, text: string | undefined): StoredOptio
 }
 
 /**
- * Returns the id by which the application knows a job that it has just added. For a duplicate, `storedId` is that of
- * the existing job.
+ * Returns the id that `add()` reports for a job: the id that the application chose, or else `storedId`.
+ *
+ * @param storedId The id that the store returned. If the job was deduplicated, it is the id of the existing job.
  */
 export const addedId = ({ isNamed, options }: NewQueueJob, storedId: string | undefined): string =>
   isNamed ? optionsIn(options).id! : storedId!;
@@ -189,8 +199,8 @@ function timeOf(runAt: Date): number {
 }
 
 /**
- * Merges the jobs that share an id or a dedupe key, as if they had been added one by one. `positions` has the index in
- * `distinct` for each of `jobs`.
+ * Merges the jobs that share a chosen id or a dedupe key, as if they had been added one by one. In the result,
+ * `distinct` has the remaining jobs, and `distinct[positions[i]]` is the job that stands for `jobs[i]`.
  */
 export function toBatch(
   jobs: readonly RequestedJob[],

@@ -37,8 +37,8 @@ export function checkSchema(schema: QueueSchema): QueueSchema {
 }
 
 /**
- * Returns the schema's output for a payload. Pass it the decoded payload, so that `add()` checks exactly the value
- * that the worker will see.
+ * Validates `payload`, and returns the schema's output. Rejects if the payload does not match. Pass a payload that has
+ * been encoded and decoded again, so that `add()` checks exactly the value that the worker will see.
  */
 export async function validated(
   schema: QueueSchema,

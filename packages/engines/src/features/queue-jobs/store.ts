@@ -11,7 +11,9 @@ export function queueStoreOf<Tx>({ backend }: Context<Tx>): QueueStore<Tx> {
 
 const SHARDS_MAX = 256;
 
-/** Applies the option `shards`, and returns whether it asks for more than one. */
+/**
+ * Validates a queue's `shards` option, and returns whether it is above 1. If so, it declares the number to the store.
+ */
 export function declareShards<Tx>(context: Context<Tx>, queue: string, shards: number | undefined): boolean {
   if (checkInteger('shards', shards ?? 1, 1, SHARDS_MAX) === 1) return false;
   queueStoreOf(context).declareShards?.(queue, shards!);

@@ -7,7 +7,10 @@ import type { Values } from '../../runtime/values/values.ts';
 
 export interface RequestedJob extends NewQueueJob, WhenUsedOptions {}
 
-/** Gives a named job the fingerprint of its key and its payload. */
+/**
+ * Adds `whenUsed` and a fingerprint of the key and payload to a job whose id the application has chosen. Other jobs are
+ * returned unchanged.
+ */
 export const withContent = (
   values: Values,
   job: NewQueueJob,
@@ -25,15 +28,17 @@ export class UsedJobIds {
     this.#subjectOf = ({ options }) => `job ${JSON.parse(options!).id} of queue ${queue} was added`;
   }
 
-  /** Merges two jobs of one call that share their id, or throws `mismatch`. */
+  /** Merges two jobs of one request that have the same chosen id. Throws `mismatch` if their contents conflict. */
   merge(first: RequestedJob, repeat: RequestedJob): RequestedJob {
     return withRepeat(this.#values, first, repeat, this.#subjectOf);
   }
 
   /**
-   * Calls `add`. The store refuses ids whose stored fingerprint is a different text. If the content is equal after
-   * decoding, or `whenUsed` is `ignore`, the jobs are sent again with the stored fingerprints. Otherwise it throws
-   * `mismatch`.
+   * Stores `jobs` through the callback `add`, and rejects with `mismatch` if a chosen id is in use with other content.
+   *
+   * The store compares fingerprints only as text, and throws `UsedIdsError` if they differ. A refused job may still be
+   * a repeat: its content may be equal after decoding, or its `whenUsed` may be `ignore`. The jobs are then sent again
+   * with the stored fingerprints, which the store accepts.
    */
   add(jobs: readonly RequestedJob[], add: (jobs: readonly NewQueueJob[]) => Promise<AddedIds>): Promise<AddedIds> {
     if (jobs.every(({ fingerprint }) => fingerprint === undefined)) return add(jobs);

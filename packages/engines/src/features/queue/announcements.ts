@@ -1,4 +1,4 @@
-/** Lets the callers of one coordinator wait for changes that a store announces, such as the end of a job. */
+/** Lets the callers of one `Coordinator` wait for changes that a store announces, such as the end of a job. */
 import { WakeableWait } from '@quorate/env/async';
 import { offAbort, onAbort } from '@quorate/patterns/base';
 import type { AnnouncementStream, Ending } from '../../ports/queue-store.ts';
@@ -39,11 +39,11 @@ export interface AnnouncementOptions {
    * Opens the store's stream, which yields once it is listening. Returns undefined if the store makes no announcements.
    */
   open(signal: AbortSignal): AnnouncementStream | undefined;
-  /** Is called instead of the listeners for an announcement that names its jobs. */
+  /** Called for an announcement that lists the jobs which have finished. The listeners are then not woken. */
   onNamed?(endings: readonly Ending[]): void;
   /**
-   * An announcement that names no job wakes all listeners. The pause before they are all woken again is this many
-   * milliseconds per listener.
+   * Limits how often all listeners are woken, which happens for each announcement that lists no jobs. The pause between
+   * two such wake-ups is this many milliseconds per listener, up to `ROUND_GAP_MAX_MS`.
    */
   readonly gapPerListenerMs: number;
   /** Called when the last listener has left and the subscription is closed. */
@@ -82,7 +82,7 @@ export class Announcements {
     return this.#listeningSince;
   }
 
-  /** Adds a listener. It is called only while there is a subscription. */
+  /** Adds a listener for announcements, until the result is disposed of. It receives none before `subscribe()`. */
   watch(listener: () => void): Disposable {
     this.#listeners.add(listener);
     return {
@@ -93,7 +93,8 @@ export class Announcements {
   }
 
   /**
-   * Subscribes to the store until the last listener has left. All listeners are called when the subscription is active.
+   * Subscribes to the store's announcements, unless already subscribed. All listeners are called once when the
+   * subscription becomes active. It ends shortly after the last listener has been removed.
    */
   subscribe(): void {
     if (this.#subscription !== undefined) return;
@@ -151,20 +152,20 @@ export class Announcements {
 export interface ReadPacerOptions {
   readonly signal: AbortSignal | undefined;
   /**
-   * The longest time by which a read is put off after an announcement. Reads stay a tenth of the time waited apart, up
-   * to this limit, so that frequent announcements do not cause constant reads.
+   * The longest delay between an announcement and the read that it triggers. So that frequent announcements do not
+   * cause constant reads, two reads are separated by a tenth of the caller's total waiting time, up to this limit.
    */
   readonly gapMaxMs: number;
   /**
-   * While a test sandbox fast-forwards its clock, perhaps by months, a pause lasts at least this fraction of the time
-   * waited. That limits the number of polls.
+   * The shortest polling interval while a test sandbox fast-forwards its clock, as a fraction of the caller's total
+   * waiting time. The clock may advance by months, which would otherwise cause too many polls.
    */
   readonly skippingFraction: number;
 }
 
 /**
- * Times the reads of one waiting caller, by polling and by announcements. Create it before the first read, so that it
- * misses no announcement.
+ * Tells a caller that waits for a change when to read the store again: after an announcement, or when the polling
+ * interval has passed. Create it before the first read, so that it misses no announcement.
  */
 export class ReadPacer implements Disposable {
   readonly #context: Context<unknown>;
@@ -203,10 +204,10 @@ export class ReadPacer implements Disposable {
   }
 
   /**
-   * Resolves when it is time for the next read, when the signal aborts, or when the coordinator closes.
+   * Resolves when it is time for the next read, when the signal aborts, or when the `Coordinator` closes.
    *
-   * @param hasRead False if the last read has failed. That read may have followed an announcement, which is not
-   * repeated, so the next poll uses the short interval.
+   * @param hasRead False if the last read has failed. The caller may then have missed an announced change, so polling
+   * is not slowed down as it normally is during a subscription.
    */
   async pause(hasRead: boolean, limitMs: number = Number.POSITIVE_INFINITY): Promise<void> {
     const { signal, gapMaxMs } = this.#options;

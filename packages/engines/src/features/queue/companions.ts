@@ -18,14 +18,14 @@ import { type QueueEmptyOptions, type QueueWorkOptions, workSettings } from './o
 import { type QueueWorker, Worker } from './worker/worker.ts';
 
 /**
- * How often a companion without a worker is checked for jobs. A shorter interval would keep the shared poller
- * (`WaitLoop`) of an idle process from slowing down.
+ * How often a companion queue on standby is checked for jobs. `WaitLoop` polls for the whole `Coordinator`, and slows
+ * down when the process is idle. A shorter interval here would prevent that.
  */
 const STANDBY_POLL_MS = 5000;
 
 export type CompanionOptions = Pick<QueueWorkOptions, 'ttlMs' | 'pollMs'>;
 
-/** Serves one companion until `stop()`. */
+/** Watches one companion queue, and starts a worker for it once it has a job. That worker runs until `stop()`. */
 export class Standby {
   readonly #context: Context<unknown>;
   readonly #companion: Companion;
@@ -93,8 +93,8 @@ export class Standby {
   }
 
   /**
-   * Whether the companion has unfinished jobs. Resolves with false if the backend fails, because the worker of the main
-   * queue reports that.
+   * Whether the companion queue has unfinished jobs. If the request fails, it resolves with false and reports nothing,
+   * because the worker of the main queue already reports backend failures.
    */
   async #hasJobs(): Promise<boolean> {
     const { queue } = this.#companion;

@@ -10,8 +10,8 @@ import type { IsolationNote } from '../queue-jobs/new-jobs.ts';
 import { HISTORY_FIELDS, type StoredError, type StoredLogLine, type StoredOptions } from '../queue-jobs/new-jobs.ts';
 
 /**
- * The largest `options` text that every store accepts. The limits below leave room for the job's other options, unless
- * a codec enlarges the history.
+ * The largest `options` text of a job that every store accepts. `LOG_MAX_BYTES` and `ERRORS_MAX_BYTES` add up to less,
+ * which leaves room for the job's other options unless a codec enlarges the log and the errors.
  */
 const OPTIONS_MAX_BYTES = 49_152;
 const LOG_MAX_BYTES = 16_384;
@@ -59,14 +59,15 @@ export class JobHistory {
   #unsaved: string | undefined;
 
   /**
-   * @param worker The name of this process. It is stored only along with another change, so that most jobs need no
-   * write of their options.
+   * @param worker The name of this process, to record in the job's options. It is normally stored only along with
+   * another change, so that most jobs need no write of their options.
    */
   constructor(values: Values, options: StoredOptions, worker?: string) {
     this.#values = values;
     this.#options = options;
     this.#worker = worker;
-    // The name from an earlier attempt is replaced now. Otherwise this attempt would be attributed to that worker.
+    // If an earlier attempt has stored its worker's name, replace it now. Otherwise this attempt would appear to run on
+    // that worker.
     if (options.worker !== undefined) this.recordWorker();
   }
 
@@ -98,7 +99,10 @@ export class JobHistory {
     return this.#options.errors?.at(-1)?.error;
   }
 
-  /** Sets the only error that a workflow's run keeps: that of the step which it is retrying. Undefined clears it. */
+  /**
+   * Replaces the job's list of errors with `error`, or clears the list if `error` is undefined. Workflows use it to
+   * record the error of the step that a run is retrying.
+   */
   setRetried(atMs: number, error: ErrorDetails | undefined): void {
     if (error !== undefined) this.#change({ errors: [{ attempt: 1, at: Math.floor(atMs), error }] });
     else if (this.#options.errors !== undefined) this.#change({ errors: undefined });
@@ -113,8 +117,8 @@ export class JobHistory {
   }
 
   /**
-   * Encodes the stored context of the job's caller again with the current codec, so that a job that never ends does not
-   * depend on an old encryption key. Never throws.
+   * Encodes the job's `context`, which was stored when the job was added, again with the current codec. A job that
+   * never ends would otherwise depend on an old encryption key. Never throws.
    */
   resealContext(): void {
     const { context } = this.#options;

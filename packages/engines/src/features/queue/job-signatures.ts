@@ -13,7 +13,7 @@ export const JOB: Boundary = boundary<QueueJob<unknown, unknown, unknown>>('job'
   complete: rejects(ANY, ANY),
 });
 
-/** The methods that a job of a batch adds or replaces. */
+/** The argument checks for the methods that `QueueBatchJob` adds to `QueueJob` or overrides. */
 export const BATCH_JOB: Boundary = boundary<
   Omit<QueueBatchJob<unknown, unknown, unknown>, 'progress' | 'log' | 'complete'>
 >('job', {

@@ -5,7 +5,7 @@ import type { QueueDelay } from '../queue-jobs/job-options.ts';
 import { COMPLETE_WITHIN, type QueueJob } from './job.ts';
 import { JOB } from './job-signatures.ts';
 
-/** The attempt behind a job. */
+/** The part of `Attempt` to which a handler's `QueueJob` object delegates. */
 export interface JobOwner<Tx> {
   readonly id: string;
   readonly key: string | undefined;
@@ -70,7 +70,8 @@ export function callerOfJob(job: Pick<QueueJob, 'id'>): Caller {
 /** Builds the job for a handler. Its functions are bound, so that the handler can destructure it. */
 export function jobViewOf<Tx>(attempt: JobOwner<Tx>, number: number, data: unknown): QueueJob<unknown, unknown, Tx> {
   const owner = attempt as Owner;
-  // Declared outside the literal. Under a computed key, V8 would set the function's name at run time, which is slow.
+  // `readOwner` is declared outside the object literal below. If it were defined there, under a computed key, V8 would
+  // set the function's name at run time, which is slow.
   const readOwner = (): Owner => owner;
   const view = {
     id: owner.id,

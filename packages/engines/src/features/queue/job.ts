@@ -143,7 +143,9 @@ export interface QueueJobInfo<D = unknown, R = unknown> {
    * or run for a third of `ttlMs`.
    */
   readonly worker?: string;
-  /** True for a dead letter that holds back the later jobs of its ordered key or its debounce. */
+  /**
+   * True for a dead letter that blocks later jobs with its ordered key, or later debounced jobs with its dedupe key.
+   */
   readonly holdsKey?: true;
   /** The `dedupeKey` of a debounced job that has no `key`. */
   readonly dedupeKey?: string;

@@ -7,7 +7,8 @@ import type { WorkerConfig } from './worker/attempt.ts';
 /** Old finished jobs are deleted at this interval. */
 const CLEANUP_MS = 10_000;
 /**
- * Replaces `CLEANUP_MS` if `keepMax` or `keepDeadMax` is set. A longer interval would let a busy queue far exceed them.
+ * The cleanup interval if `keepMax` or `keepDeadMax` is set. With `CLEANUP_MS`, a busy queue would far exceed those
+ * limits.
  */
 const COUNTED_CLEANUP_MS = 250;
 /**
@@ -24,10 +25,10 @@ export class MaintenanceSchedule<Tx> implements Disposable {
   /** When to call `maintain` next: `#maintainAt` for jobs that become due, and `#cleanUpAt` to delete old jobs. */
   #maintainAt: number = Number.POSITIVE_INFINITY;
   #cleanUpAt: number = Number.NEGATIVE_INFINITY;
-  /** True from a `maintain` until the next exchange. */
+  /** True if the worker has called the store's `maintain`, and has not called its `exchange` since. */
   #hasJustMaintained = false;
   #maintainedAt: number = Number.NEGATIVE_INFINITY;
-  /** While the worker is idle, the coordinator's shared poller (`WaitLoop`) checks for old jobs to delete. */
+  /** While the worker is idle, this watch has the shared poller (`WaitLoop`) check for old jobs to delete. */
   #retentionWatch: Disposable | undefined;
 
   constructor(config: WorkerConfig<Tx>, retention: Retention, pause: WakeableWait) {
@@ -52,24 +53,33 @@ export class MaintenanceSchedule<Tx> implements Disposable {
     return this.#cleanupMs < CLEANUP_MS && this.#cleanUpAt < Number.POSITIVE_INFINITY;
   }
 
-  /** Reports that a job becomes due after this time. */
+  /** Schedules `maintain` for a job that becomes due in `dueInMs` milliseconds, unless it is scheduled sooner. */
   dueIn(dueInMs: number): void {
     this.#maintainAt = Math.min(this.#maintainAt, this.#now + dueInMs);
   }
 
-  /** @param isEmpty Whether the exchange has neither settled nor claimed a job. */
+  /**
+   * Reschedules `maintain` after an exchange, which has reported that the next job is due in `dueInMs`.
+   *
+   * @param isEmpty Whether the exchange has neither settled nor claimed a job.
+   */
   exchanged(dueInMs: number, isEmpty: boolean): void {
     const pauseMs = this.#hasJustMaintained && isEmpty ? CONTENDED_MS : 0;
     this.#maintainAt = this.#now + Math.max(dueInMs, pauseMs);
     this.#hasJustMaintained = false;
   }
 
-  /** @param isWorking False if the worker is stopping. */
+  /**
+   * Schedules the next cleanup after a successful `maintain`.
+   *
+   * @param hasMore Whether `maintain` has left work undone, so that it must be called again immediately.
+   * @param isWorking False if the worker is stopping.
+   */
   maintained(hasMore: boolean, isWorking: boolean): void {
     this.#maintainedAt = this.#now;
     this.#cleanUpAt = hasMore ? this.#now : this.#retention.retryAt;
     if (isWorking) this.#watchRetention();
-    // The next exchange reports when more is due.
+    // The worker's next exchange reports when the next job is due, and `exchanged` then sets this time again.
     this.#maintainAt = Number.POSITIVE_INFINITY;
     this.#hasJustMaintained = true;
   }
@@ -79,8 +89,8 @@ export class MaintenanceSchedule<Tx> implements Disposable {
   }
 
   /**
-   * Schedules a cleanup after jobs have ended. A busy worker calls `maintain` at intervals, instead of first polling
-   * for old jobs.
+   * Schedules a call of `maintain` to delete old jobs, after this worker has ended `endedCount` jobs. It also stops
+   * polling for old jobs, which is unnecessary while a busy worker calls `maintain` at intervals.
    */
   cleanUpSoon(endedCount: number): void {
     this.#retention.ended(endedCount);

@@ -214,7 +214,7 @@ export interface QueueListOptions {
   readonly limit?: number | undefined;
   /** The `next` of the previous page. */
   readonly cursor?: string | undefined;
-  /** A job whose payload or result is larger than this is listed without either, as `isAbridged`. */
+  /** If a job's payload or result exceeds this many bytes, both are left out, and the job has `isAbridged` set. */
   readonly valueMaxBytes?: number | undefined;
 }
 
@@ -250,7 +250,7 @@ export interface WorkSettings
     Pick<QueueWorkOptions, 'queueConcurrentMax' | 'queueRateLimit' | 'onCompleted' | 'onDeadLetter'> {
   /** Whether a dead letter keeps the slot of its ordered key. */
   readonly holdsKeys: boolean;
-  /** The number of handler calls at once. */
+  /** The maximum number of concurrent handler calls. */
   readonly concurrentMax: number;
   /** The number of jobs per handler call. */
   readonly sizeMax: number;
@@ -263,13 +263,16 @@ export interface WorkSettings
   readonly pollMs: number;
   /** Whether an idle worker may poll less often than every `pollMs`. */
   readonly backsOff: boolean;
-  /** The application's `keepMs` option. If it is undefined, the queue's stored period or `defaults` applies. */
+  /**
+   * The worker's `keepMs` option. If undefined, the `keepMs` stored for the queue applies, or else `defaults.keepMs`.
+   */
   readonly keepMs: number | undefined;
   readonly defaults: Pick<QueueRetention, 'keepMs' | 'keepIdsMs'> & { readonly sweeper?: Sweeper };
   /** The versions of the jobs that the worker claims, besides the jobs without one. */
   readonly versions?: readonly number[] | undefined;
   /**
-   * Set by workflows, so that a claim also returns the end of each job's journal and inbox. See `QueueClaimRequest`.
+   * If set, a claim also returns the end of each job's journal and inbox, and whether the queue named here has no
+   * unfinished job whose key is that job's id. Only workflows set it. See `QueueClaimRequest.keyQueue`.
    */
   readonly keyQueue?: string | undefined;
   /**
@@ -349,7 +352,7 @@ export function checkState<State extends QueueJobState>(state: State, allowed: r
 export interface Sweeper {
   /** Whether the sweeper is in charge, so that the store must not delete completed and cancelled jobs by age. */
   readonly isActive: boolean;
-  /** The monotonic time at which `sweep` has work. */
+  /** The monotonic time at which `sweep` should next be called. */
   readonly dueAt: number;
   /** Called before each maintenance. It does a bounded amount of work, and never rejects. */
   sweep(keepMs: number): Promise<void>;

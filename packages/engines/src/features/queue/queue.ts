@@ -98,7 +98,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     this.#hasShards = declareShards(context, this.name, options.shards);
   }
 
-  /** The stored schedules that add jobs to this queue. Its workers serve them. */
+  /** The stored schedules that add jobs to this queue. The queue's workers run these schedules. */
   get schedules(): Schedules<In, Tx> {
     const owner = { timeoutMs: this.#timeoutMs, schema: this.#schema, defaultInput: null };
     this.#schedules ??= new Schedules(this.#context, { ...scheduleTargetOf(this.#context, this), ...owner });
@@ -347,8 +347,8 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
 
   get #intake(): Intake | undefined {
     if (this.#store.hasIntake !== true || this.#isInternal) return undefined;
-    // The intake adds its jobs without waiting in `PendingAdds`. The pending `add()` for the same key may itself be
-    // waiting for the intake, which would be a deadlock.
+    // The intake uses `#producer` directly, because `#adder` would make it wait for earlier `add()` calls with the same
+    // key. Such a call may itself be waiting for the intake, which would be a deadlock.
     this.#ownIntake ??= new Intake(this.#context, {
       ...this.#target,
       add: (jobs) => this.#producer.add(jobs, undefined),

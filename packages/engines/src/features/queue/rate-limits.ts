@@ -23,7 +23,7 @@ export const sharedLimitsOf = ({ queueRateLimit, keyRateLimit, queueConcurrentMa
 ];
 
 export class RateLimits {
-  /** The worker starts and claims no job before this time, because the limit of the queue is used up. */
+  /** The monotonic time until which the worker neither claims nor starts jobs, because `queueRateLimit` is used up. */
   resumesAt: number = Number.NEGATIVE_INFINITY;
   /**
    * The most jobs to claim at once. It drops to 1 when the queue's rate limit refuses a job, and grows with each job
@@ -47,10 +47,10 @@ export class RateLimits {
   }
 
   /**
-   * Checks the rate limits for one job. Returns undefined if the job may start, and otherwise the delay with which to
-   * release it. If the queue's limit is exceeded, the delay is 0, so the job returns to the front of the queue. If its
-   * key's limit is exceeded, the job keeps its slot during the delay, so later jobs of that key are not claimed in
-   * vain.
+   * Counts one job against the rate limits. Returns undefined if the job may start, and otherwise the delay with which
+   * the worker should release it. If `queueRateLimit` is used up, the delay is 0, which returns the job to the front of
+   * the queue. If `keyRateLimit` is used up, the delay lasts until that limit allows another attempt. The job keeps its
+   * key's slot meanwhile, so later jobs of that key are not claimed in vain.
    */
   async refusal(key: string | undefined): Promise<number | undefined> {
     const { queueRateLimit, keyRateLimit } = this.#settings;
@@ -68,7 +68,10 @@ export class RateLimits {
     return (await this.#consume('keyRateLimit', fingerprintOf([this.#queue, key]), keyRateLimit)) || undefined;
   }
 
-  /** Returns how long to wait, or 0 if the attempt has been counted. */
+  /**
+   * Counts one attempt against the rate limit `quota`, and returns 0. If the limit is used up or cannot be checked, it
+   * returns the number of milliseconds to wait instead.
+   */
   async #consume(option: string, name: string, quota: Quota): Promise<number> {
     const { env, backend, warnings } = this.#context;
     const earlier = { name: QUEUE_LIMIT_PREFIX + name, quota, isBucketed: false };

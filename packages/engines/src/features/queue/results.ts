@@ -20,15 +20,15 @@ import { historyIn } from '../queue-jobs/new-jobs.ts';
 import { Announcements, ReadPacer } from './announcements.ts';
 
 /**
- * A busy queue announces finished jobs constantly, so the resulting reads are spaced out. After an announcement, a
- * caller puts off its read by up to `GAP_MAX_MS`. Between two wake-ups of all callers, there is also a pause of
- * `GAP_PER_CALLER_MS` per caller.
+ * These limits space out the reads of `result()`, because a busy queue announces finished jobs constantly. After an
+ * announcement, a caller delays its read by up to `GAP_MAX_MS`. After waking all waiting callers, the process also
+ * pauses for `GAP_PER_CALLER_MS` per caller before it wakes them all again.
  */
 const GAP_MAX_MS = 10;
 const GAP_PER_CALLER_MS = 0.25;
 /**
- * While a test sandbox fast-forwards its clock, a pause lasts at least this fraction of the time waited. Long pauses
- * delay no result there, because a sandbox loses no announcement.
+ * The shortest polling interval while a test sandbox fast-forwards its clock, as a fraction of the caller's total
+ * waiting time. Long intervals delay no result there, because a sandbox announces every finished job.
  */
 const SKIPPING_FRACTION = 0.1;
 /** A read may take this long even if `waitMaxMs` ends sooner, so that a result that exists is always returned. */
@@ -37,12 +37,15 @@ const READ_MAX_MS = 60_000;
 /** The number of jobs per request. */
 const PAGE_MAX = 100;
 /**
- * A poll reads payloads and results up to `POLLED_MAX_BYTES`. Larger ones are read only once their job has completed:
- * together up to `BATCHED_MAX_BYTES`, and one job per request above that.
+ * A poll for results reads payloads and results only up to `POLLED_MAX_BYTES`. If a completed job has larger ones, it
+ * is read again. Jobs with values up to `BATCHED_MAX_BYTES` share that request, and larger jobs get one each.
  */
 const POLLED_MAX_BYTES = 512;
 const BATCHED_MAX_BYTES = 65_536;
-/** A poll divides this size among its jobs. If there are few, each may therefore exceed `POLLED_MAX_BYTES`. */
+/**
+ * A poll for few jobs may read larger values: its limit per job is this size divided by the number of jobs, but at
+ * least `POLLED_MAX_BYTES`.
+ */
 const POLL_MAX_BYTES = 4096;
 
 /**
@@ -75,7 +78,7 @@ export interface Status
 
 interface Waiter {
   readonly pacer: ReadPacer;
-  /** How the job has finished, if a worker of this coordinator has run it and reported that through `notify`. */
+  /** How the job has finished, if a worker of this `Coordinator` has run it and reported that through `notify`. */
   status?: Status | undefined;
   /**
    * The latest result announced for the job's id. It is used only if its digest equals `payloadDigest`, the digest of
@@ -112,7 +115,11 @@ export class Results {
     this.#context = context;
   }
 
-  /** Reports that an attempt of the job has been settled, and how the job has finished if that is known. */
+  /**
+   * Wakes the callers that wait for job `id`, after a local worker has settled an attempt of it.
+   *
+   * @param status How the job has finished, if the worker knows that.
+   */
   notify(id: string, status?: Status): void {
     if (this.#byJob.size === 0) return;
     for (const waiter of this.#byJob.get(id) ?? []) {
@@ -121,7 +128,10 @@ export class Results {
     }
   }
 
-  /** Returns the result as JSON text. */
+  /**
+   * Waits for a job to complete, and returns its stored result as JSON text. Rejects if the job is dead-lettered,
+   * cancelled or missing, or after `waitMaxMs`.
+   */
   async wait(request: ResultRequest): Promise<string | undefined> {
     const { queue, id, storedIds = [id], waitMaxMs, signal } = request;
     const job = `job ${id} of queue ${queue}`;
@@ -193,7 +203,7 @@ export class Results {
     signal?.throwIfAborted();
     this.#wanted.set(queue, (this.#wanted.get(queue) ?? new Set<string>()).add(id));
     const reading = this.#reads.join(queue, () => this.#readWanted(queue, read));
-    // `close()` ends the wait. A call that is made after it still gets one read.
+    // Closing the `Coordinator` aborts the wait for this read, unless the closing had begun before it.
     const closing = this.#context.shutdown.closing.aborted ? undefined : this.#context.shutdown.closing;
     const timeoutMs = Math.min(READ_MAX_MS, Math.max(READ_MIN_MS, leftMs));
     try {

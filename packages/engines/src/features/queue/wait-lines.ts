@@ -20,7 +20,10 @@ import { UNFINISHED } from './management/keyed-jobs.ts';
 import { type HeldJob, RELEASE } from './worker/attempt.ts';
 
 export interface Line<Stage> {
-  /** Identifies this line among those that a waiter passes in order. A waiter is in at most one line of each stage. */
+  /**
+   * The stage to which this line belongs. A waiter passes the stages in the order of `WaitLinesOptions.stages`. It is
+   * in at most one line per stage.
+   */
   readonly stage: Stage;
   readonly key: string;
   readonly slots: number;
@@ -43,13 +46,18 @@ export interface WaitLinesOptions<Waiter, Stage> {
   isWaiting(waiter: Waiter, turn: { readonly sinceMs: number; readonly isWoken: boolean }): Promise<boolean>;
 }
 
-/** The payload of a ticket. The ticket is in the first of `lines`, and the waiter joins the others later. */
+/**
+ * The payload of a ticket, the job that represents a waiter in a line. The ticket is in the first of `lines`. The
+ * waiter joins the other lines later.
+ */
 interface Ticket<Waiter, Stage> {
   readonly waiter: Waiter;
   readonly lines: readonly Line<Stage>[];
 }
 
-/** The `options` of a ticket that has got a slot. */
+/**
+ * The state that is stored in the `options` of a ticket's job once it has a slot. `sinceMs` is when it got the slot.
+ */
 interface Turn {
   readonly sinceMs: number;
   /** Whether the waiter has joined its next line, or has been woken. */
@@ -61,7 +69,7 @@ const BATCH_MAX = 500;
 const BUSY_LINES_MAX = 10_000;
 const WAKE_AGAIN_MS = 5;
 const RETRY_MS = 1000;
-/** The interval between the checks of a waiter doubles up to this. */
+/** The longest interval between two checks that a waiter still needs its slot. The interval doubles up to this. */
 const CHECK_MAX_MS = 60_000;
 
 export class WaitLines<Waiter extends readonly string[], Stage extends string> {
@@ -102,7 +110,10 @@ export class WaitLines<Waiter extends readonly string[], Stage extends string> {
     });
   }
 
-  /** Handles the tickets that get a slot, until the returned function is called. All callers share one worker. */
+  /**
+   * Runs a worker that advances or wakes each waiter whose ticket gets a slot. All callers share that worker, which
+   * stops once each of them has called the returned function.
+   */
   serve(options: CompanionOptions): () => Promise<void> {
     this.#serving ??= { standby: this.#standby(options, this.#options.wake), users: 0 };
     const serving = this.#serving;
@@ -117,7 +128,8 @@ export class WaitLines<Waiter extends readonly string[], Stage extends string> {
   }
 
   /**
-   * Handles the tickets that have a slot, and then stops. Returns whether it has woken one of the caller's own waiters.
+   * Like `serve`, but stops when no ticket is ready to be handled. Returns whether it has woken a waiter for which
+   * `isOwn` is true.
    */
   async serveOnce(options: CompanionOptions, isOwn: (waiter: Waiter) => boolean): Promise<boolean> {
     let hasWoken = false;
@@ -210,8 +222,8 @@ export class WaitLines<Waiter extends readonly string[], Stage extends string> {
     const nowMs = Math.floor(this.#context.serverClock.now());
     const { sinceMs = nowMs, isPassedOn: wasPassedOn = false }: Partial<Turn> = JSON.parse(job.options ?? '{}');
     const isJoined = wasPassedOn || (later.length > 0 && (await this.join(waiter, later)));
-    // If there is a next line, the waiter counts as passed on even if it may have missed the wake-up. Otherwise the
-    // next check would join that line again, which the waiter may have left by then.
+    // A waiter with a further line counts as passed on even if it may have missed the wake-up. Otherwise the next run
+    // of this method would put it into that line again, although it may have left the line by then.
     const isPassedOn = isJoined || (await wake(waiter)) || later.length > 0;
     const isWoken = wasPassedOn && later.length === 0;
     if ((wasPassedOn || !isPassedOn) && !(await isWaiting(waiter, { sinceMs, isWoken }))) {

@@ -23,7 +23,10 @@ export interface AddReply {
 
 export const ADD: Script = queueScript(DELETION, readFileSync(new URL('./lua/add.lua', import.meta.url), 'utf8'));
 
-/** The most jobs in one call of `ADD_PLAIN`. Lua can pass about 8,000 arguments, and each job adds two to a command. */
+/**
+ * The most jobs in one call of the script `ADD_PLAIN`. Lua can pass about 8,000 arguments to a Redis command, and the
+ * script needs two arguments per job.
+ */
 export const PLAIN_JOBS_MAX = 1000;
 
 export const ADD_PLAIN: Script = scriptOf(
@@ -64,8 +67,8 @@ export const GET: Script = queueScript(
 );
 
 /**
- * Converts a range of finish times to the score bounds of `LIST`. They are strings, because Lua would round a large
- * number when it passes it to Redis.
+ * Converts a range of finish times to the sorted-set score bounds that the script `LIST` takes. The bounds are strings,
+ * because Lua would round a large number when passing it to Redis.
  */
 export const scoresOf = ({ sinceMs, untilMs }: FinishRange = {}): Record<'since' | 'before', string | undefined> => ({
   since: sinceMs?.toString(),

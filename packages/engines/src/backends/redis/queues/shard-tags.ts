@@ -9,7 +9,7 @@ const TAGS_REMEMBERED = 10_000;
 const encoder = new TextEncoder();
 const tags = /* @__PURE__ */ new LruMap<string>(TAGS_REMEMBERED);
 
-/** Continues the CRC-16/XMODEM checksum from which Redis Cluster derives a slot. */
+/** Adds one byte to a CRC-16/XMODEM checksum. Redis Cluster derives the hash slot of a key from this checksum. */
 function crc16(crc: number, byte: number): number {
   let next = crc ^ (byte << 8);
   for (let bit = 0; bit < 8; bit++) next = (next << 1) ^ (next & 0x8000 ? 0x11021 : 0);
@@ -29,7 +29,10 @@ export function slotOfKey(key: string): number {
 export const slotOfShard = ({ queue, index, count }: Shard): number =>
   (hashKey(queue) + Math.floor((index * SLOTS) / count)) % SLOTS;
 
-/** Returns `<prefix>/shard/<number>`, with the smallest number that selects the shard's slot. */
+/**
+ * Returns the Redis Cluster hash tag for the keys of a shard: `<prefix>/shard/<number>`. The number is the smallest one
+ * that makes the tag hash to the slot `slotOfShard(shard)`.
+ */
 export function tagOfShard(prefix: string, shard: Shard): string {
   const slot = slotOfShard(shard);
   const known = tags.get(`${slot} ${prefix}`);

@@ -12,8 +12,9 @@ import { luaOf, type Script, scriptOf } from '../script.ts';
 import { queueKey, versionText } from './layout.ts';
 
 /**
- * How long a token lives. It only has to last until a worker's next `BLPOP` arrives. The expiry keeps job versions that
- * are no longer used from leaving keys behind.
+ * The time to live of a wake token, the list element that unblocks a worker's `BLPOP`. A token only has to last until
+ * the next `BLPOP` arrives. Each job version has its own list, so without an expiry, unused versions would leave keys
+ * behind.
  */
 const TOKEN_MS = 10_000;
 
@@ -22,7 +23,10 @@ export const WAKE_TOKENS: string = luaOf(
   readFileSync(new URL('./lua/library/wake-tokens.lua', import.meta.url), 'utf8'),
 );
 
-/** Returns the keys of the lists on which a claim blocks. The last is the claim's own, which {@link END_WAIT} uses. */
+/**
+ * Returns the keys of the Redis lists on which a waiting claim blocks: one for jobs without a version, one for each of
+ * `versions`, and one for this claim alone. {@link END_WAIT} pushes to that last list to end the wait early.
+ */
 export const tokenKeys = (prefix: string, queue: string, claimId: string, versions: readonly number[] = []): string[] =>
   ['', ...versions.map(versionText), claimId].map((suffix) => queueKey(prefix, queue, `wake:${suffix}`));
 

@@ -13,7 +13,7 @@ type EveryField = { readonly [Name in keyof Required<Job>]: Job[Name] };
 
 export interface JobRow {
   readonly job: Job;
-  /** The payload, if the record has it. */
+  /** The job's payload, if it is short enough to be stored inline. A longer one is in the table `quorate_job_data`. */
   readonly data: string | undefined;
 }
 

@@ -33,7 +33,10 @@ const LAST_POSITION = `select max(ifnull((select value from quorate_counter wher
   ifnull((select max(seq) from quorate_job), 0)) as last`;
 const UPDATE =
   'update quorate_job set stage = ?, turn = ?, dedupe = ?, record = ?, result = ifnull(?, result) where seq = ?';
-/** A cheaper `UPDATE` for jobs without a key or dedupe key. SQLite opens the index of every column that is set. */
+/**
+ * A cheaper `UPDATE` for jobs without a key or dedupe key. It omits the columns `turn` and `dedupe`, because SQLite
+ * opens the index of every column that a statement assigns.
+ */
 const UPDATE_STAGE = 'update quorate_job set stage = ?, record = ?, result = ifnull(?, result) where seq = ?';
 const INSERT =
   'insert into quorate_job (stage, turn, dedupe, record, result, seq, queue, id) values (?, ?, ?, ?, ?, ?, ?, ?)';
@@ -51,10 +54,13 @@ const seqOf = (job: Job): number => Number.parseInt(job.seq, 16);
 export class SqliteJobTable implements JobTable {
   readonly #sql: Sql;
   readonly #queue: string;
-  /** The jobs that this call has read or written, as they are stored. */
+  /** A cache of the job rows that this instance has read or written, by job id. */
   readonly #rows = new Map<string, JobRow>();
   #position: number | undefined;
-  /** Whether this call may have stored a position above every row id. `finish` must then save the position counter. */
+  /**
+   * Whether `finish` must save the position counter. `nextPosition` continues from the saved counter or the highest row
+   * id, so the counter is needed once a job may have a position that is not its row id.
+   */
   #needsCounter = false;
 
   constructor(sql: Sql, queue: string) {
@@ -77,8 +83,9 @@ export class SqliteJobTable implements JobTable {
   }
 
   /**
-   * Saves the position counter, which all queues share. Call it after the last change. A plain `add` skips this write,
-   * because its positions are row ids, which `nextPosition` also reads.
+   * Saves the last result of `nextPosition` in a counter that all queues share. Call it after the last change. The
+   * write is skipped if every new position is the row id of a new job, because `nextPosition` also reads the highest
+   * row id.
    */
   finish(): void {
     if (this.#needsCounter && this.#position !== undefined)

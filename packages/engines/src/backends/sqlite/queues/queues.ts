@@ -27,7 +27,7 @@ const NAMES = `with recursive names (queue) as (
     union all select (select min(queue) from quorate_job where queue > names.queue) from names where queue is not null
   ) select queue from names where queue is not null union select queue from quorate_paused`;
 
-/** Runs one call of the model in the transaction of `sql`. */
+/** Calls `work` with a `QueueModel` of `queue`, which reads and writes in the transaction of `sql`. */
 export function onQueue<T>(sql: Sql, queue: string, work: (model: QueueModel) => T): T {
   const table = new SqliteJobTable(sql, queue);
   const result = work(new QueueModel(table, sql.now));
@@ -73,8 +73,8 @@ export class SqliteQueues extends ModelQueues<SqliteDatabase> {
   }
 
   /**
-   * An exchange without settlements starts as a read, as `maintain` does, and takes the write lock only if it has
-   * something to change. So an idle worker never takes that lock.
+   * Settles claims and makes new ones. Without settlements, the transaction starts as a read, and acquires SQLite's
+   * write lock only if it has something to change. An idle worker therefore never acquires that lock.
    */
   override exchange(
     queue: string,

@@ -4,9 +4,9 @@ import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { isTransient } from '../../../runtime/errors/classify.ts';
 import { afterMicrotasks } from '../../../runtime/process/microtasks.ts';
 
-/** The requests that a queue has in flight before further jobs wait for one of them. */
+/** The number of add requests that one queue may have in flight. Further jobs wait, and are then sent together. */
 const IN_FLIGHT_MAX = 2;
-/** Jobs wait at most this long, in case those requests hang. */
+/** The longest time that a job waits for earlier add requests to finish, in case they hang. */
 const WAIT_MAX_MS = 50;
 const JOBS_MAX = 100;
 const DATA_MAX_LENGTH = 4096;
@@ -27,7 +27,7 @@ interface Lane {
 export class AddBatcher {
   readonly #env: EngineEnv;
   readonly #send: Send;
-  /** Only queues with a call in progress have an entry. */
+  /** The batching state of each queue, by name. An entry exists only while a batched `add` call is in progress. */
   readonly #lanes = new Map<string, Lane>();
 
   constructor(env: EngineEnv, send: Send) {
@@ -42,7 +42,7 @@ export class AddBatcher {
       return this.#send(queue, jobs);
     }
     const lane = this.#lanes.get(queue) ?? this.#open(queue);
-    // A repeated call must not put its job into a request twice.
+    // A request must not contain an id twice. If a job with this id is still waiting to be sent, send that one now.
     if (lane.queuedIds.has(job.id)) lane.batcher.flush();
     lane.queuedIds.add(job.id);
     lane.calls += 1;
@@ -63,7 +63,7 @@ export class AddBatcher {
         for (const { id } of jobs) queuedIds.delete(id);
         return (await this.#send(queue, jobs)).map((id) => [id]);
       },
-      // A job that the server refuses must not fail the others.
+      // After a permanent error, each job is sent again alone, so that one refused job does not fail the others.
       isolates: (error) => !isTransient(error),
     });
     const lane = { batcher, queuedIds, calls: 0 };

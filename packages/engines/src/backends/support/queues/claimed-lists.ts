@@ -1,22 +1,27 @@
-/** The ends of the lists that a claim returns with its jobs. */
+/** Builds the `ClaimedLists` of a claimed job: the length and the last record of its journal and of its inbox. */
 import type { ClaimedLists, ListEnd } from '../../../ports/journal-store.ts';
 
-/** A larger last record is left out, so that a claim of many jobs stays small. */
+/** A claim returns the last record of a job's journal or inbox only up to this size, to keep its response small. */
 export const LAST_MAX_BYTES = 2048;
 
 export const CLAIMED_LISTS = ['journal', 'inbox'] as const;
 type List = (typeof CLAIMED_LISTS)[number];
 
-/** The lengths of a job's lists, and how many of their records have been dropped. */
+/** The lengths of a job's `journal` and `inbox`. `journalFrom` and `inboxFrom` count their dropped first records. */
 type Lengths = Partial<Readonly<Record<List | `${List}From`, number | undefined>>>;
 
-/** Returns undefined if the list has no record. */
+/**
+ * Returns the position of the last record in a job's journal or inbox, or undefined if that list has no record left.
+ */
 export function lastPositionOf(job: Lengths, list: List): number | undefined {
   const length = job[list] ?? 0;
   return length > (job[`${list}From`] ?? 0) ? length - 1 : undefined;
 }
 
-/** For a store that does not look for the jobs of `keyQueue`. */
+/**
+ * Returns the length and, if it is small, the last record of a job's journal and of its inbox. It does not look for
+ * related jobs in the claim's `keyQueue`, so `isWithoutKeyJobs` is always false.
+ */
 export function listsOf(job: Lengths, read: (list: List, position: number) => string | undefined): ClaimedLists {
   const endOf = (list: List): ListEnd => {
     const position = lastPositionOf(job, list);

@@ -5,11 +5,17 @@
 import type { Ending, QueueSettlement } from '../../../ports/queue-store.ts';
 import { ascii } from '../ascii-json.ts';
 
-/** PostgreSQL limits a notification to 8,000 bytes, which must also hold the name of the queue. */
+/**
+ * The longest text that announces finished jobs. PostgreSQL limits a notification to 8,000 bytes, which must also hold
+ * the name of the queue.
+ */
 export const ENDINGS_MAX_LENGTH = 7000;
 const RESULT_MAX_LENGTH = 1024;
 
-/** Returns the line of a settlement whose result can be announced. It has only printable ASCII characters. */
+/**
+ * Returns the line `<id> <payloadDigest> <result>` that announces a completed job, in printable ASCII. Returns
+ * undefined if the settlement is not a completion, has no `payloadDigest`, or has too long a result.
+ */
 export function resultLineOf(settlement: QueueSettlement): string | undefined {
   if (settlement.kind !== 'complete' || settlement.payloadDigest === undefined) return undefined;
   const { id, payloadDigest, result = '' } = settlement;
@@ -17,8 +23,12 @@ export function resultLineOf(settlement: QueueSettlement): string | undefined {
 }
 
 /**
- * Returns a text that names all the settlements, or undefined if none has a result to announce or they are too many.
- * It may be sent only if all have been applied, and no other job has finished.
+ * Returns the text that announces the jobs of `settlements` to callers of `result()`. It has one line per job, with the
+ * job's result if that fits. Returns undefined if no settlement is a completion with a `payloadDigest`, or if the ids
+ * alone are too long.
+ *
+ * The text wakes only the callers that wait for these jobs. Send it only if all the settlements have been applied, and
+ * no other job has finished with them.
  */
 export function endingsTextOf(settlements: readonly QueueSettlement[]): string | undefined {
   if (!settlements.some((each) => each.kind === 'complete' && each.payloadDigest !== undefined)) return undefined;
@@ -33,7 +43,10 @@ export function endingsTextOf(settlements: readonly QueueSettlement[]): string |
   return lines.join('\n');
 }
 
-/** Combines two announcements. One without a text concerns any job. */
+/**
+ * Joins two texts that announce finished jobs. Undefined means that any job may have finished, so the result is
+ * undefined if either text is.
+ */
 export const joinedEndings = (a: string | undefined, b: string | undefined): string | undefined =>
   a === undefined || b === undefined ? undefined : `${a}\n${b}`;
 
@@ -42,7 +55,7 @@ export function endingIn(line: string): Ending {
   return id === undefined ? line : { id, payloadDigest: Number(digest), result: result || undefined };
 }
 
-/** Converts a stream of texts to that of `QueueStore.endings`. */
+/** Parses each text that announces finished jobs into the list of `Ending`s that `QueueStore.endings` yields. */
 export async function* endingsIn(texts: AsyncIterable<string | undefined>): AsyncGenerator<Ending[] | undefined, void> {
   for await (const text of texts) yield text?.split('\n').map(endingIn);
 }

@@ -5,12 +5,16 @@ import type { JobStage } from './queue-stages.ts';
 export interface InboxState {
   readonly stage: JobStage;
   readonly isClosed: boolean;
-  /** The number and the size of the signals that it has. */
+  /** The number of signals in the inbox. `signalBytes` is their total size. */
   readonly signals: number;
   readonly signalBytes: number;
 }
 
-/** @param state Undefined if the job does not exist. */
+/**
+ * Decides whether a job's inbox accepts a write, and returns the result to report. It stores nothing.
+ *
+ * @param state Undefined if the job does not exist.
+ */
 export function inboxResultOf(state: InboxState | undefined, { signals }: InboxWrite): InboxResult {
   if (state === undefined) return 'ended';
   const hasEnded = state.stage === 'completed' || state.stage === 'cancelled' || (signals && state.isClosed);

@@ -1,9 +1,12 @@
-/** The index of jobs as sorted keys of the form `<term>/<position>`. A phase is the term `#<phase>`. */
+/**
+ * Represents the index by which workflow runs are found as sorted keys of the form `<term>/<position>`. A job has one
+ * key for each of its search terms, and one for its phase, whose term is `#<phase>`.
+ */
 import type { JobIndexEntry, JobIndexSearch, JobPhase } from '../../../ports/job-index.ts';
 import type { QueueOutcome } from '../../../ports/queue-store.ts';
 import { isFinished } from './queue-stages.ts';
 
-/** Why a cancelled job has a result. */
+/** How a workflow run has ended, if its job is stored in the state `cancelled` but has a result. */
 export type JobEnding = 'failed' | 'cancelled';
 
 export function endingOf(outcome: QueueOutcome): JobEnding | undefined {
@@ -22,7 +25,7 @@ export function phaseOf(stage: string, ending: JobEnding | undefined): JobPhase 
   return isFinished(stage) ? stage : 'open';
 }
 
-/** Stores keep the terms of a job as one text. */
+/** Joins the index terms of a job into the single space-separated text that stores keep. */
 export const termsText = (terms: readonly string[] | undefined): string | undefined => terms?.join(' ');
 
 export const entryOf = (terms: string, phase: JobPhase, position: string): JobIndexEntry => ({

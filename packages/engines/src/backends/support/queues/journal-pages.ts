@@ -1,14 +1,16 @@
-/** The bounds of one `load`, which all stores share. */
+/** The limits on one page of `JournalStore.load`, which all stores share. */
 import type { JournalPage, JournalRead } from '../../../ports/journal-store.ts';
 
-/** A page ends with the record that reaches either limit. */
+/** A page of `JournalStore.load` ends with the record that reaches `PAGE_MAX_BYTES` or `PAGE_RECORDS_MAX`. */
 export const PAGE_MAX_BYTES: number = 4 * 2 ** 20;
 export const PAGE_RECORDS_MAX = 5000;
 
 /**
- * Builds a page from records in the order of the reads.
+ * Builds the result of `JournalStore.load` by grouping records by the read that requested them. It stops early at
+ * `PAGE_MAX_BYTES` or `PAGE_RECORDS_MAX`.
  *
- * @param rows The index of the read, and the record. A row without a record marks where the page was cut off.
+ * @param rows Pairs of an index into `reads` and a record, sorted by that index. An undefined record means that the
+ * store has cut off the page there.
  */
 export function pageOf(
   reads: readonly JournalRead[],

@@ -5,7 +5,7 @@ import { EngineError, invalid, shown } from '../../../runtime/errors/engine-erro
 export const CLAIM_MAX = 1000;
 /** The size limit of all jobs in one claim, or in one page of a listing. The first job may exceed it. */
 export const CLAIM_MAX_BYTES: number = 16 * 2 ** 20;
-/** The most jobs that `maintain` handles for each of its tasks. */
+/** The most jobs that one call of `QueueStore.maintain` handles per task, such as promoting due jobs. */
 export const MAINTAIN_MAX = 1000;
 
 /**

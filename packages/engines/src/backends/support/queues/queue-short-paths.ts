@@ -1,12 +1,13 @@
-/** Recognises the commonest requests to a queue, for which the stores have short paths. */
+/** Recognises the commonest requests to a queue. Stores handle them with cheaper code, called short paths. */
 import type { NewQueueJob, QueueSettlement } from '../../../ports/queue-store.ts';
 import type { EveryField } from '../every-field.ts';
 
 const STORED = undefined;
 
 /**
- * For each field of a job, either `STORED` if the short paths store it, or a test that the job does not use it. The
- * type requires an entry for each new field, which the short paths would otherwise drop silently.
+ * Defines which jobs a store may add by its short path, the cheaper code for plain jobs. A field's entry is `STORED` if
+ * short paths store that field. Otherwise it is a test that the job does not use the field. The type requires an entry
+ * for every field, so that short paths cannot silently drop a new one.
  */
 const IS_UNUSED: Record<keyof NewQueueJob, ((job: NewQueueJob) => boolean) | typeof STORED> = {
   id: STORED,
@@ -33,7 +34,7 @@ export const isPlainJob = (job: NewQueueJob): boolean => TESTS.every((isUnused) 
 
 export const isOnePlainJob = (jobs: readonly NewQueueJob[]): boolean => jobs.length === 1 && isPlainJob(jobs[0]!);
 
-/** The fields of a completion that the short paths either handle or can safely ignore. */
+/** The fields of a `complete` settlement that do not prevent a store from using its cheaper code for completions. */
 type BareField = 'kind' | 'id' | 'claimId' | 'isPinned' | 'isDiscarded' | 'hasFailed' | 'payloadDigest';
 type Completion = Extract<QueueSettlement, { kind: 'complete' }>;
 

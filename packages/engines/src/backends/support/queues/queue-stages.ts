@@ -14,8 +14,8 @@ export const FINISHED_STATES: readonly FinishedJobState[] = ['completed', 'dead'
 export const ENDED_STATES: readonly EndedJobState[] = [...FINISHED_STATES, 'expired'];
 
 /**
- * The SQL stores order claimable jobs by one number: the version times this step, minus the priority. Each version is
- * then one range of the index.
+ * The distance between the ranks of two consecutive job versions. The SQL stores order claimable jobs by their rank,
+ * which is `version * VERSION_STEP - priority`. The jobs of one version are then one range of the index.
  */
 export const VERSION_STEP = 4096;
 

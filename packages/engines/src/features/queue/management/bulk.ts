@@ -12,8 +12,8 @@ import { FOREVER_MS, type QueueBulkOptions } from '../options.ts';
 import { keyedIds, readKeyed, type Selection, type Target, UNFINISHED } from './keyed-jobs.ts';
 
 /**
- * The most jobs in a page of a listing, or in one request of a bulk change. `addMany()` gets one `timeoutMs` for this
- * many jobs.
+ * The most jobs in a page of a listing, or in one request of a bulk change. The timeout of `addMany()` is also
+ * `timeoutMs` for every `PAGE_MAX` jobs.
  */
 export const PAGE_MAX = 1000;
 
@@ -33,8 +33,8 @@ export interface BulkTarget extends Target {
 }
 
 /**
- * One bulk change. It handles about as many jobs as it counted at the start. Otherwise it might never end, because new
- * jobs may arrive as fast as it handles them.
+ * Runs one operation on many jobs of a queue, such as `purge()` or `cancelAll()`, in several requests. It handles only
+ * about as many jobs as it counted at the start. Otherwise it might never end, because new jobs keep arriving.
  */
 export class BulkChange {
   readonly #target: BulkTarget;
@@ -80,7 +80,7 @@ export class BulkChange {
 
   /**
    * Cancels and deletes all jobs, and returns their number. The queue is paused meanwhile, so that no job starts only
-   * to be cancelled.
+   * to be cancelled. Afterwards it is resumed, even if it was paused before the call.
    *
    * @param addedUntilMs Jobs that were added after this time are kept. If there are any, a queue that was paused before
    * the call stays paused.
@@ -92,8 +92,8 @@ export class BulkChange {
     let staysPaused = isPaused;
     await this.#request(() => store.setPaused(name, true));
     try {
-      // Running jobs are cancelled twice. They go first, because a running job may become queued again. They also go
-      // last, because a claim that was in flight before the pause may still start a queued job.
+      // `running` is listed twice. It is first, because a running job may become queued again. It is also last, because
+      // a claim that was in flight before the pause may still start a queued job.
       for (const state of ['running', ...QUEUED, 'running'] as const) await this.#cancelIn(state, condition, false);
       const deadline = env.clock.monotonic() + waitMaxMs;
       for (;;) {

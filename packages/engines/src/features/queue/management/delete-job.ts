@@ -1,7 +1,7 @@
 import { storedIdsOf } from '../../queue-jobs/job-ids.ts';
 import type { Target } from './keyed-jobs.ts';
 
-/** `delete()` first delays a waiting job by this time, so that no worker claims it during the deletion. */
+/** `deleteJob` first delays a waiting job by this time, so that no worker claims it during the deletion. */
 const DELETION_MS = 60_000;
 
 /**
@@ -20,8 +20,9 @@ export async function deleteJob(
   // The job is gone, but retention may have kept its id.
   if (job === undefined) return (await request(() => store.delete(name, ids))) > 0;
   if (job.state === 'running') return false;
-  // A worker may claim the job at any time, and the job must then not be cancelled. So it is delayed first: the store
-  // delays only an unclaimed job, and no worker claims it afterwards.
+  // Only a finished job can be deleted, so a queued job is cancelled first. But `cancel` would also interrupt a job
+  // that a worker has just claimed. So the job is delayed before that: `update` succeeds only for an unclaimed job, and
+  // no worker claims a delayed one.
   const due = { delayMs: DELETION_MS, runAtMs: job.runAtMs };
   const isCancelled = (await request(() => store.update(name, [job.id], { due }))) > 0;
   if (isCancelled) await request(() => store.cancel(name, [job.id]));

@@ -3,7 +3,7 @@ import type { FinishRange, StoredQueueJob } from '../../../ports/queue-store.ts'
 import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import type { QueueListFilter } from '../options.ts';
 
-/** Far in the future, and within the range of every store's timestamps. */
+/** The upper limit to which time filters are clamped. It is far in the future, but every store can represent it. */
 const TIME_MAX_MS = 2 ** 47;
 
 export function timeBoundOf(what: string, time: Date | undefined): number | undefined {
@@ -13,7 +13,7 @@ export function timeBoundOf(what: string, time: Date | undefined): number | unde
   return Math.min(Math.max(0, time.getTime()), TIME_MAX_MS);
 }
 
-/** Returns undefined if neither bound is set. */
+/** Validates the finish-time filters of a listing, and converts them to milliseconds. Undefined if neither is set. */
 export function finishRangeOf(
   filter: Pick<QueueListFilter, 'finishedSince' | 'finishedUntil'>,
 ): FinishRange | undefined {

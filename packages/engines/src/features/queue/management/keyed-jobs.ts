@@ -39,8 +39,8 @@ function isSelected(job: StoredQueueJob, { key, dedupeKey }: Selection): boolean
 }
 
 /**
- * Returns a page of the ids of the selected dead letters if `isDead` is set, and otherwise of the selected unfinished
- * jobs.
+ * Returns one page of the ids of the jobs that have the `key` or `dedupeKey` of `filter`. It lists dead letters if
+ * `filter.isDead` is set, and otherwise unfinished jobs.
  */
 async function keyedPage(
   { name, store, request }: Target,
@@ -51,7 +51,8 @@ async function keyedPage(
   const { key, isDead } = filter;
   const method = isDead ? 'listDeadOfKey' : 'listKey';
   if (key !== undefined) return request(() => store[method](name, key, limit, cursor));
-  // Dedupe keys have no index, so the jobs are read state by state.
+  // Stores cannot list by dedupe key, so all jobs are read and filtered, one state after another. The first character
+  // of the cursor is an index into `states`, and the rest is the store's cursor.
   const states = isDead ? (['dead'] as const) : UNFINISHED;
   const part = Number(cursor?.[0] ?? 0);
   const { jobs, next } = await request(() => store.list(name, states[part]!, limit, cursor?.slice(1) || undefined, 0));
@@ -120,7 +121,7 @@ export async function readKeyed(
     .filter((job) => isSelected(job, filter) && filter.states.includes(job.state));
 }
 
-/** Like `QueueStore.list`, for one key. */
+/** Like `QueueStore.list`, but returns only the jobs with the `key` or `dedupeKey` of `filter`. */
 export async function listKeyed(
   target: Target,
   filter: Selection & { readonly state: QueueJobState; readonly range?: FinishRange | undefined },

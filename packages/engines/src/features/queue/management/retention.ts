@@ -10,14 +10,14 @@ import { fingerprintOf } from '../../../runtime/fingerprint.ts';
 import { withTimeouts } from '../../../runtime/intercept.ts';
 import { FOREVER_MS, type WorkSettings } from '../options.ts';
 
-/** The stored `keepMs` is read at most this often, and only before maintenance. */
+/** The shortest interval at which a worker reads or writes the `keepMs` that is stored for its queue. */
 const RECHECK_MS = 10_000;
 const TIMEOUT_MS = 1000;
 
 /**
- * A `keepMax` or `keepDeadMax` up to this number is enforced at every maintenance. A larger limit is expensive, because
- * the store must skip all the jobs that it keeps. It is enforced only once the worker has finished a tenth of that many
- * jobs, or after one millisecond per kept job (a minute at most).
+ * A `keepMax` or `keepDeadMax` up to this number is enforced by every `maintain`. A larger limit is expensive, because
+ * the store must scan past all the jobs that it keeps. It is therefore enforced less often. For a limit of 10,000, that
+ * is after the worker has finished 1,000 jobs (`COUNTED_FRACTION`), or after 10,000 ms (at most `COUNT_WAIT_MAX_MS`).
  */
 const ALWAYS_COUNTED_MAX = 1000;
 const COUNTED_FRACTION = 0.1;
@@ -46,9 +46,7 @@ export class Retention {
   #hasFailed = false;
   /** The worker's own `keepMs`, or else the stored or default one. Undefined until the stored one has been read. */
   #keepMs: number | undefined;
-  /**
-   * The smaller of `keepMax` and `keepDeadMax`, counting only those above `ALWAYS_COUNTED_MAX`. Infinity if neither is.
-   */
+  /** The smallest of the limits `keepMax` and `keepDeadMax` that exceeds `ALWAYS_COUNTED_MAX`, or Infinity. */
   readonly #largeMax: number;
   /** When the limits above `ALWAYS_COUNTED_MAX` were last enforced, and how many jobs have ended since. */
   #countedAt: number = Number.NEGATIVE_INFINITY;
@@ -63,8 +61,9 @@ export class Retention {
   }
 
   /**
-   * When to call `maintain` again even if no job is old: to retry a failed `refresh`, to enforce a large limit that was
-   * put off, or to run the sweeper.
+   * The time at which the worker must run maintenance again, even if no job is old enough to delete. It is the earliest
+   * of three times: to retry a failed `refresh`, to enforce a postponed `keepMax` or `keepDeadMax`, and to run the
+   * `Sweeper`.
    */
   get retryAt(): number {
     const isCountOwed = this.#uncounted > 0 && Number.isFinite(this.#largeMax);
@@ -115,8 +114,9 @@ export class Retention {
   }
 
   /**
-   * Stores this worker's `keepMs`, or reads the stored one if the worker has none. Never rejects, because maintenance
-   * must still promote delayed jobs and end expired claims while the record is unreachable.
+   * Shares `keepMs` among the queue's workers through a stored record. A worker with a `keepMs` above the default
+   * writes the record, one with any other value deletes it, and one without the option reads it. Never rejects, because
+   * maintenance must still promote delayed jobs and end expired claims while the record is unreachable.
    */
   async refresh(): Promise<void> {
     const { env, backend } = this.#context;

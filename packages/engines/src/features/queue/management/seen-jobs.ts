@@ -14,12 +14,15 @@ import { BulkChange, type BulkTarget, PAGE_MAX } from './bulk.ts';
 import { finishRangeOf } from './finish-range.ts';
 import { storeKeepMs } from './retention.ts';
 
-/** Selects jobs or runs. The store checks the condition in the write that changes each of them. */
+/**
+ * Describes the jobs or workflow runs that an operator saw in the dashboard. The store checks `condition` again in the
+ * write that changes each of them.
+ */
 export interface Seen {
   readonly condition: JobCondition;
   /**
-   * The stored ids of the jobs that were seen. A cut-off time in `condition` cannot replace this list, because no store
-   * records when a job has entered an unfinished state.
+   * If set, only the jobs with these stored ids are selected. Unfinished jobs need this list: no store records when a
+   * job entered an unfinished state, so a cut-off time in `condition` cannot exclude later arrivals.
    */
   readonly ids?: ReadonlySet<string> | undefined;
 }
@@ -29,15 +32,18 @@ export const isSeen = (job: StoredQueueJob, { condition, ids }: Seen): boolean =
 
 export type JobChange = 'cancel' | 'redrive' | 'delete';
 
-/** The jobs of one queue that meet a condition. */
+/**
+ * Lists, cancels, redrives or deletes the jobs of one queue that an operator saw in the dashboard, as selected by
+ * `seen`.
+ */
 export class SeenJobs {
   readonly #target: BulkTarget;
   readonly #seen: Seen;
   readonly #range: FinishRange | undefined;
 
   /**
-   * @param period Selects finished jobs by their finish time. It only filters the listing: a job that has finished
-   * again since the operator saw it is excluded by `seen.condition`.
+   * @param period Limits the listing of finished jobs to a range of finish times. The store does not check it when it
+   * changes a job. A job that has finished again since the operator saw it is excluded by `seen.condition` instead.
    */
   constructor(context: Context<unknown>, queue: string, seen: Seen, period: QueueListFilter = {}) {
     this.#range = finishRangeOf(period);

@@ -27,7 +27,7 @@ import { UNFINISHED } from '../management/keyed-jobs.ts';
 
 const JOBS_AT_ONCE = 200;
 const BATCH_MAX_LENGTH = 4 * 2 ** 20;
-/** Bounds the size of a read, because each row may have 1 MiB. */
+/** The number of intake jobs to read per request. It is small, because each may have a payload of 1 MiB. */
 const ROWS_PER_READ = 50;
 const RETRY_MS = 1000;
 
@@ -38,7 +38,7 @@ export interface IntakeTarget {
   add(jobs: readonly RequestedJob[]): Promise<AddedIds>;
 }
 
-/** A job of the intake. */
+/** A job in the intake queue. It is called a row, to tell it from the job that it becomes in the real queue. */
 type Row = ClaimedQueueJob;
 
 interface Move {
@@ -113,7 +113,7 @@ export class Intake {
     });
   }
 
-  /** Moves all jobs, or those of one key. */
+  /** Moves jobs from the intake into the real queue: those with `key`, or all if `key` is undefined. */
   async adoptAll(key: string | undefined): Promise<void> {
     const { store, request } = this.#target;
     if (key !== undefined) return this.#adoptKey(key);
@@ -128,11 +128,11 @@ export class Intake {
     }
   }
 
-  /** Moves the jobs of one key in order, up to and including the row `lastId` if that is set. */
+  /** Moves the intake's jobs with `key` into the real queue in order. If `lastId` is set, it stops after that job. */
   async #adoptKey(key: string, lastId?: string): Promise<void> {
     const { store, request } = this.#target;
-    // Rows that could not be added stay in the key's line until a worker dead-letters them. So each read asks for
-    // `rejected` more rows, to get past them.
+    // A row that the real queue has rejected stays among the key's first rows until a worker dead-letters it. So each
+    // read asks for `rejected` more rows, to get past those.
     for (let seen = new Set<string>(), rejected = 0; !seen.has(lastId!);) {
       const ids = await request(() => store.jobsOfKey!(this.#name, key, rejected + ROWS_PER_READ));
       const page = ids.filter((id) => !seen.has(id));
@@ -145,7 +145,8 @@ export class Intake {
 
   async #rowsOf(id: string): Promise<Row[]> {
     const { name, store, request } = this.#target;
-    // If the SQL call chose no id, the job has the id of its intake row.
+    // The id of an intake row starts with a hash of the job id that was passed to `quorate_add_job()`. If none was
+    // passed, the row's id is the job id itself.
     const prefixes = [
       storedIdOf(name, id).slice(0, INTAKE_ID_PREFIX_LENGTH),
       ...(/^[\da-f]{24}$/.test(id) ? [id] : []),
@@ -154,7 +155,7 @@ export class Intake {
     return rows.filter(({ data }) => (JSON.parse(data) as IntakeRequest).id === id);
   }
 
-  /** Returns the unfinished rows, in the order of `ids`. */
+  /** Reads the intake's jobs with these ids, and returns the unfinished ones in the order of `ids`. */
   async #read(ids: readonly string[]): Promise<Row[]> {
     const { store, request } = this.#target;
     const rows = ids.length === 0 ? [] : await request(() => store.get(this.#name, ids));
@@ -191,8 +192,9 @@ export class Intake {
   }
 
   /**
-   * Adds the jobs of a batch of moves, usually in one request. If an id is in use, or the batch is refused, the jobs
-   * concerned are added one by one.
+   * Adds the jobs of `moves` to the real queue, and returns a promise for each. It first tries one request for all. A
+   * job whose id is already in use is then handled by `#addOne`. So are all jobs, if two share an id or the request is
+   * rejected permanently.
    */
   async #addAll(moves: readonly Move[]): Promise<Promise<void>[]> {
     const jobs = moves.map(({ job }) => job);
@@ -209,9 +211,12 @@ export class Intake {
   }
 
   /**
-   * Adds one job from the intake, whose id may belong to a cancelled job. If that job was cancelled before the SQL
-   * call, it is replaced. If it was cancelled later, this move is a repeat, and must not bring it back. If it had
-   * started, the time of the cancellation request is unknown, so it is replaced unless this row is being retried.
+   * Adds one job from the intake to the real queue. If a cancelled job has the same id, that job is replaced only if it
+   * was cancelled before `row` was added. A job that was cancelled later came from an earlier move of this same row,
+   * and must stay cancelled. For a job that had started, the time of the cancellation request is unknown, so it is
+   * replaced unless `row` is being retried.
+   *
+   * @param isRepeat Whether the store has just reported that the job's id is in use.
    */
   async #addOne({ row, job }: Move, isRepeat: boolean): Promise<void> {
     const { name, store, request, add } = this.#target;

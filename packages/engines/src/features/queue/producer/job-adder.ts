@@ -98,8 +98,9 @@ export class JobAdder<In, Tx> {
   }
 
   /**
-   * Calls `add` after this coordinator's earlier calls for the same ordered key or debounce. A call in a transaction
-   * does not wait, because an earlier call might need that transaction's connection or locks.
+   * Calls `add` after this `Coordinator`'s earlier calls for jobs with the same ordered key, or for debounced jobs with
+   * the same dedupe key. A call in a transaction does not wait, because an earlier call might need that transaction's
+   * connection or locks.
    */
   #inTurn<T>(jobs: readonly NewQueueJob[], tx: Tx | undefined, add: () => Promise<T>): Promise<T> {
     return this.#context.state(PendingAdds).run(jobs, tx === undefined ? sequencesOf(this.#name, jobs) : [], add);

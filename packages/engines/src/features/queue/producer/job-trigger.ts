@@ -14,7 +14,7 @@ import { PAGE_MAX } from '../management/bulk.ts';
 import type { QueueEntry } from '../options.ts';
 import type { TriggerTarget } from './triggers.ts';
 
-/** A job that the function of {@link Queue.on} returns. It adds nothing if its `id` is in use. */
+/** A job to add, as returned by the `decide` function of {@link Queue.on}. It is skipped if its `id` is in use. */
 export type QueueTriggerAction<D = unknown> = Omit<QueueEntry<D>, 'whenUsed'>;
 
 const { whenUsed: _whenUsed, ...FIELDS } = { ...JOB_OPTIONS.add, data: true } as const;
@@ -37,10 +37,11 @@ export function* inRequests<Job extends NewQueueJob>(jobs: readonly Job[]): Gene
 }
 
 /**
- * Splits jobs into parts, so that jobs with the same dedupe key are in different requests. Debounces are exempt. Within
- * a request, a later job would be merged into the first, whose id is derived from its event. If the events are
- * redelivered, that first job may have started long ago, and the later job would be lost. Only the first and the last
- * job of each dedupe key are kept, which limits the number of requests.
+ * Splits jobs into parts for separate requests, so that no part has two jobs with the same dedupe key, unless they are
+ * debounced. Of the jobs with one dedupe key, only the first and the last are kept, to limit the number of parts.
+ *
+ * Within one request, a later job would be merged into the first job with its dedupe key. If the events are being
+ * redelivered, that first job already exists and may have started long ago. The later job would then be lost.
  */
 function apartFromTwins(jobs: readonly RequestedJob[]): RequestedJob[][] {
   const byKey = Map.groupBy(jobs, ({ dedupeKey, replaces }) => (replaces ? undefined : dedupeKey));
@@ -76,8 +77,9 @@ export function jobTargetOf(
       const caller = hooks.callerOf(onBehalfOf(cause.event));
       if (action.dedupeKey !== undefined) {
         const job = newJob(env, data, action, name, caller);
-        // A debounced job keeps its generated id. With an id derived from the event, a redelivery would skip some
-        // events and apply others, so an older payload could end up as the last.
+        // A debounced job keeps a random id. With ids derived from events, a redelivery would skip the events that had
+        // created a job, but apply those that had only replaced a payload. An older payload could then overwrite a
+        // newer one.
         return job.replaces ? job : { ...job, id: storedIdOf(name, cause.id()) };
       }
       const job = newJob(env, data, { ...action, id: action.id ?? cause.id() }, name, caller);

@@ -1,4 +1,4 @@
-/** The calls of `add()` and `addMany()` that one coordinator has in flight. */
+/** The calls of `add()` and `addMany()` that one `Coordinator` has in flight. */
 
 import { reasonOf } from '@quorate/patterns/base';
 import type { NewQueueJob } from '../../../ports/queue-store.ts';
@@ -12,7 +12,7 @@ type Ending = Promise<unknown>;
 
 /**
  * Returns the names of the sequences that `jobs` belong to. A sequence is a set of jobs that must be added in order:
- * those of one ordered key, or those of one debounce, where the last job wins.
+ * either the jobs with one ordered key, or the debounced jobs with one dedupe key, where the last payload wins.
  */
 export function sequencesOf(queue: string, jobs: readonly NewQueueJob[]): string[] {
   const sequences = new Set<string>();
@@ -24,8 +24,9 @@ export function sequencesOf(queue: string, jobs: readonly NewQueueJob[]): string
 }
 
 /**
- * Runs the calls that share an ordered key or a debounce one after another. Concurrent requests could overtake each
- * other, on different connections of a pool or when they are retried.
+ * Tracks the pending `add()` and `addMany()` calls of one `Coordinator`, so that shutdown can wait for them. Calls for
+ * the same ordered key, or for debounced jobs with the same dedupe key, run one after another. Concurrent requests
+ * could overtake each other, on different connections of a pool or when they are retried.
  */
 export class PendingAdds {
   readonly #all = new Set<Ending>();

@@ -1,6 +1,6 @@
 /**
- * Writes new jobs to the store of one queue, with tracing and retries. If an id is in use, the fingerprints are
- * compared.
+ * Writes new jobs to the store of one queue, with tracing and retries. It refuses a job whose chosen id is already in
+ * use with other content.
  */
 import type { AddedIds, QueueStore } from '../../../ports/queue-store.ts';
 import { retry } from '../../../runtime/async/retry.ts';
@@ -37,12 +37,16 @@ export class Producer<Tx> {
   constructor(options: ProducerOptions<Tx>) {
     this.#options = options;
     this.usedIds = new UsedJobIds(options.context.values, options.name);
-    // A workflow counts its runs itself.
+    // Only ordinary queues count their added jobs here. A workflow records the statistics of its runs itself.
     const subject = subjectOfQueue(options.name);
     this.#meter = subject?.startsWith('queue/') ? Meter.of(options.context, subject) : undefined;
   }
 
-  /** @param intake The queue's intake. Jobs in it that have the same id or key as one of `jobs` are added first. */
+  /**
+   * Stores `jobs`, in the transaction `tx` if there is one.
+   *
+   * @param intake The queue's intake. Its jobs with the same id or key as one of `jobs` are moved to the queue first.
+   */
   add(jobs: readonly RequestedJob[], tx: Tx | undefined, intake?: Intake): Promise<AddedIds> {
     const write = (own: readonly RequestedJob[]): Promise<AddedIds> =>
       intake?.addBehind(own, (each) => this.#write(each, tx)) ?? this.#write(own, tx);

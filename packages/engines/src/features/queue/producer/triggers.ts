@@ -29,7 +29,7 @@ type Actions<Action> = Action | readonly Action[] | null | undefined | void;
 export interface StreamReference<E = unknown> {
   /** The name of the stream. */
   readonly name: string;
-  /** Determines the type of the events. */
+  /** Declared only so that TypeScript can infer the event type `E` from the stream. */
   read(): AsyncIterable<StreamEvent<E>>;
 }
 
@@ -47,7 +47,7 @@ export const TRIGGER_OPTIONS: Names<TriggerOptions> = {
   signal: true,
 };
 
-/** The event behind an action. */
+/** The stream event for which a trigger's function has returned an action, such as a job to add. */
 export interface Cause {
   readonly stream: string;
   readonly event: StreamEvent;
@@ -55,11 +55,11 @@ export interface Cause {
   id(): string;
 }
 
-/** The workflow or queue of a trigger. */
+/** The workflow or queue to which a trigger applies its actions. An `Effect` is a validated action, ready to store. */
 export interface TriggerTarget<Action, Effect> {
   readonly kind: 'workflow' | 'queue';
   readonly name: string;
-  /** Validates an action, and stores nothing. */
+  /** Validates an action, and converts it to an effect for `apply`. It stores nothing. */
   prepare(action: Action, cause: Cause): Promise<Effect>;
   /** Stores the effects of consecutive events. Applying the same effects again must change nothing. */
   apply(effects: readonly Effect[], signal: AbortSignal): Promise<void>;
@@ -86,7 +86,7 @@ export function startTrigger<E, Action, Effect>(
   const { kind, name } = target;
   const { group = name } = options;
   const { hooks } = source.log.context;
-  // The events of a batch can belong to different tenants, so the coordinator's `around` hook wraps each call of
+  // The events of a batch can belong to different tenants, so the `Coordinator`'s `around` hook wraps each call of
   // `decide` separately.
   const decideOn = (event: StreamEvent<E>, attempt: number): ReturnType<typeof decide> => {
     if (!hooks.hasAround) return decide(event);

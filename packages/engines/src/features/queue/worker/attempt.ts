@@ -46,7 +46,10 @@ const ERROR_MAX_LENGTH = 2000;
 
 export const RELEASE: QueueOutcome = { kind: 'release', delayMs: 0 };
 
-/** An internal handler, such as that of a workflow, which returns the outcome of the claim itself. It never rejects. */
+/**
+ * An internal handler, such as that of a workflow. Unlike an application's handler, it returns the outcome to store for
+ * the job, and never rejects.
+ */
 export type OutcomeHandler = (job: HeldJob) => Promise<QueueOutcome | undefined>;
 
 export type HeldJob = Pick<
@@ -109,7 +112,7 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
   since: Instant;
   /** For how long the attempt has run, once it has ended. */
   tookMs: number | undefined;
-  /** Progress that the store has not confirmed yet. */
+  /** The latest value of `job.progress()`, encoded. Undefined once the store has confirmed it. */
   progress: string | undefined;
   /**
    * Set once a transaction may have completed the job. If the store then reports that the claim has ended, the handler
@@ -126,11 +129,12 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
   readonly history: JobHistory;
   /** The error with which the attempt has failed. */
   error: unknown;
-  /** The latest renewal that includes this claim. */
+  /** The latest request to extend claims that included this attempt's claim. Resolves when that request has ended. */
   renewal: Promise<void> | undefined;
   /**
-   * Whether the claim is pinned for a transaction. While it is `pinning`, the claim is not renewed. Once it is
-   * `pinned`, progress and log lines are stored only when the attempt ends.
+   * Whether the claim is pinned. Pinning stops renewals from writing to the job's row, which would conflict with a
+   * transaction that completes the job. While `pinning`, the claim is not renewed at all. Once `pinned`, progress and
+   * log lines are stored only when the attempt ends.
    */
   pin: 'none' | 'pinning' | 'pinned' = 'none';
   readonly #options: StoredOptions;
@@ -201,12 +205,12 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
     return { id: job.id, claimId, progress, options: history.unsaved, isPinned: pin === 'pinned' || undefined };
   }
 
-  /** Whether a renewal would store progress or log lines. */
+  /** Whether the attempt has unsaved progress or history that renewing its claim would store. */
   get hasReport(): boolean {
     return this.pin === 'none' && (this.progress ?? this.history.unsaved) !== undefined;
   }
 
-  /** Records that the store has renewed `claim`. */
+  /** Marks the progress and history that were sent with a renewal as stored. A pinned renewal stores neither. */
   confirm({ progress, options, isPinned }: QueueClaim): void {
     if (isPinned) return;
     if (this.progress === progress) this.progress = undefined;
@@ -217,8 +221,8 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
     const settlement: QueueSettlement = Object.assign(this.claim, outcome);
     if (settlement.kind === 'complete') {
       const { keepMs, onCompleted } = this.config.settings;
-      // With `keepMs: 0` the store may delete the job immediately, unless `onCompleted` is set. If the response is
-      // lost, the worker must read the job to decide whether to call that hook.
+      // With `keepMs: 0` the store may delete the job immediately. An `onCompleted` hook rules that out: if the store's
+      // response is lost, the worker must read the job to decide whether to call the hook.
       return keepMs === 0 && onCompleted === undefined ? Object.assign(settlement, { isDiscarded: true }) : settlement;
     }
     if (settlement.kind === 'fail' && this.config.settings.holdsKeys) return { ...settlement, keepsSlot: true };
@@ -367,8 +371,8 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
       return awaitOutcome(this.config.context.env, 'the handler', await handler(jobViewOf(this, attempt, payload)));
     };
     const describe = isOwnHandler === true ? undefined : () => this.describe();
-    // In a batch, `handler` is `Batch.join`. The batch itself uses `invoke`, for its single call of the application's
-    // handler.
+    // `invoke` must wrap the call of the application's handler. In a batch, `handler` is only `Batch.join`, and `Batch`
+    // wraps its own single call of the application's handler.
     const run = isInBatch ? callOnce : () => invoke(describe, callOnce);
     if (!RUN.isObserved) return run();
     const traceContext = this.#options.trace;

@@ -28,7 +28,10 @@ export class Batch<Tx> {
    */
   readonly #awaited: Set<number>;
   readonly #full: PromiseWithResolvers<void> = Promise.withResolvers();
-  /** Aborts the batch's signal. It is created on demand, because it makes every job create a signal of its own. */
+  /**
+   * The controller of the batch's signal. It is created on demand, because following the jobs' signals forces each job
+   * to create its own `AbortController`, which is slow.
+   */
   #controller: AbortController | undefined;
 
   constructor(
@@ -116,8 +119,8 @@ export class Batch<Tx> {
         async () => awaitOutcome(env, 'the handler', await handler(jobs(), batch)),
       );
     await (BATCH.isObserved ? this.#traced(call) : call());
-    // `#open` is cleared before the jobs succeed. Otherwise the last open jobs might all be aborted ones, and the
-    // signal of a successful batch would abort.
+    // Each `succeed()` removes a job from `#open`, and aborts the batch's signal if only aborted jobs remain. Clearing
+    // `#open` first keeps that from happening to a batch that has succeeded.
     const remaining = [...this.#open];
     this.#open.clear();
     for (const job of remaining) job.succeed();

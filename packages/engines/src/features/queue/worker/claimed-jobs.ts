@@ -26,7 +26,7 @@ const PREFETCHED_MAX_MS = 500;
 /** One call of the handler. It counts towards `concurrentMax` until all its jobs have ended. */
 interface Call {
   jobsLeft: number;
-  /** The right to run, from `Suspects.tryEnter`. Disposing of it reports the end of the call. */
+  /** The permission from `Suspects.tryEnter` to run this call. Disposing of it tells `Suspects` that the call ended. */
   readonly turn: Disposable | undefined;
 }
 
@@ -39,7 +39,10 @@ interface Isolated<Tx> {
 }
 
 export class ClaimedJobs<Tx> {
-  /** The worker sends these outcomes, and calls `forget` for each when the store has confirmed it. */
+  /**
+   * The attempts that have ended, with their outcomes. The worker sends each outcome to the store, and calls `forget`
+   * once the store has confirmed it.
+   */
   readonly ended: Map<Attempt<Tx>, QueueOutcome> = new Map();
   readonly #prefetched = new Set<Attempt<Tx>>();
   /**
@@ -154,12 +157,15 @@ export class ClaimedJobs<Tx> {
     return this.#config.context.env.clock.monotonic();
   }
 
-  /** Handles newly claimed jobs that have crashed before, because one of them may cause another crash. */
+  /**
+   * Handles newly claimed jobs that have crashed before. It dead-letters those that are known to crash their workers.
+   * It then isolates the first job that needs isolation, or releases that job if it cannot be isolated now.
+   */
   #screen(crashed: readonly Attempt<Tx>[]): void {
     const { context, settings } = this.#config;
     for (const each of crashed) if (isCulprit(each.job, each.history.isolation)) this.#end(each, each.crashFailure());
-    // A crash counts against every claimed job, even one that was only prefetched and must not become a suspect. So if
-    // some jobs would have to wait for a slot, all that have not started are released and prefetching starts over.
+    // A crash counts against every claimed job, so a job that is only prefetched could wrongly become a suspect. If
+    // more jobs are claimed than can start now, all that have not started are released, and prefetching is reset.
     if (this.#prefetched.size > (settings.concurrentMax - this.#calls) * settings.sizeMax) {
       this.#prefetch.reset();
       for (const attempt of this.#prefetched) this.#end(attempt, RELEASE);
@@ -175,7 +181,10 @@ export class ClaimedJobs<Tx> {
     else void this.#isolate({ attempt, turn });
   }
 
-  /** Never rejects. */
+  /**
+   * Runs a suspect in isolation. It waits until the isolation is ready, stores an `IsolationNote` in the job, and then
+   * starts the handler. Never rejects.
+   */
   async #isolate(isolated: Isolated<Tx>): Promise<void> {
     const { attempt, turn } = isolated;
     const { job, history } = attempt;
@@ -231,7 +240,8 @@ export class ClaimedJobs<Tx> {
       const turn = context.suspects.tryEnter(crashes, settings.ttlMs, this.#onRetry);
       if (turn !== undefined) this.#start(attempts, turn);
       else {
-        // Other workers may be able to run these jobs, and a crash here would count against them.
+        // The process may not start these jobs now, because it is running a suspect. Release them: another worker may
+        // be able to run them, and a crash of this process would count against them.
         for (const attempt of attempts) this.#end(attempt, RELEASE);
         this.#isHeldBack ||= crashes < SUSPECT_CRASHES;
       }
@@ -243,7 +253,7 @@ export class ClaimedJobs<Tx> {
     return now - renewedAt >= this.#validMs;
   }
 
-  /** Returns the jobs for one call of the handler. */
+  /** Returns up to `sizeMax` prefetched jobs for one call of the handler. Releases any whose claim may have expired. */
   #takePrefetched(): Attempt<Tx>[] {
     const attempts: Attempt<Tx>[] = [];
     const now = this.#now;
@@ -287,16 +297,16 @@ export class ClaimedJobs<Tx> {
 
   #finish(attempt: Attempt<Tx>, outcome: QueueOutcome | undefined): void {
     attempt.tookMs ??= this.#now - attempt.since;
-    // A job that has crashed before does not raise the prefetch size. More jobs from the same crash are likely to
-    // follow, and they must not be prefetched.
+    // A job that has crashed before must not raise the prefetch size. The next jobs in the queue probably come from the
+    // same crash, and if they were prefetched, another crash would count against them before they start.
     if (attempt.job.crashes === 0) this.#prefetch.finished(attempt.tookMs, attempt.job.data.length);
     this.#end(attempt, outcome);
     this.#startJobs();
   }
 
   /**
-   * Ends an attempt. Only its first outcome counts, because a handler can still return after a timeout or a shutdown
-   * has ended the attempt.
+   * Moves an attempt to `ended`, or forgets it if `outcome` is undefined, so that its claim expires. Later calls for
+   * the attempt do nothing, because a handler can still return after a timeout or a shutdown has ended its attempt.
    */
   #end(attempt: Attempt<Tx>, outcome: QueueOutcome | undefined): void {
     const call = this.#running.get(attempt);
@@ -357,7 +367,8 @@ export class ClaimedJobs<Tx> {
     // Once any claim is due for renewal, those that will be due soon are renewed with it, to save requests.
     const due = all.filter((each) => each.hasReport || (isDue && sentAt - each.renewedAt >= intervalMs / 2));
     if (due.length === 0) return;
-    // A job that was lost and claimed again has two attempts here. Only the later one can be renewed.
+    // If this worker lost a claim and claimed the same job again, `all` has two attempts for that job. Only the later
+    // one can be renewed.
     const latest = new Map(all.toSorted((a, b) => a.renewedAt - b.renewedAt).map((each) => [each.job.id, each]));
     const attempts = due.filter((each) => latest.get(each.job.id) === each && !each.isLost && each.pin !== 'pinning');
     if (attempts.length === 0) return;
@@ -366,7 +377,7 @@ export class ClaimedJobs<Tx> {
     for (const attempt of attempts) attempt.renewal = renewal;
   }
 
-  /** Never rejects. */
+  /** Renews the claims of `attempts` in one request, and interrupts those that are lost or cancelled. Never rejects. */
   async #extend(attempts: readonly Attempt<Tx>[], sentAt: Instant): Promise<void> {
     const { context, name, store, settings } = this.#config;
     const claims = attempts.map(({ claim }) => claim);

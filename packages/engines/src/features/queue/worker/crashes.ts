@@ -8,11 +8,11 @@
 import type { ClaimedQueueJob } from '../../../ports/queue-store.ts';
 import type { IsolationNote } from '../../queue-jobs/new-jobs.ts';
 
-/** No job is dead-lettered after fewer crashes. */
+/** The minimum number of crashes before a job can be dead-lettered for crashing its workers. */
 const CRASHES_MIN = 5;
 /**
- * A job is dead-lettered after this many isolated attempts have crashed, even if it never ran alone. A job that depends
- * on other work in its process can never run alone.
+ * A job is dead-lettered after this many isolated attempts have crashed, even if other work was still running during
+ * each of them. Without this limit, a job that depends on other work in its process would never be blamed.
  */
 const ROUNDS_MAX = 3;
 
@@ -20,7 +20,10 @@ type Counts = Pick<ClaimedQueueJob, 'attempt' | 'crashes'>;
 
 export const needsIsolation = ({ crashes }: Counts): boolean => crashes >= CRASHES_MIN - 1;
 
-/** The number of isolated attempts that have crashed. */
+/**
+ * Returns how many isolated attempts of a job have crashed, according to `note`. Returns 0 if there is no note, or if
+ * an attempt has ended without a crash since the note was written.
+ */
 export const roundsOf = ({ attempt, crashes }: Counts, note: IsolationNote | undefined): number =>
   note?.attempts === attempt - crashes ? note.rounds : 0;
 

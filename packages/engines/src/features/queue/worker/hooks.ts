@@ -1,5 +1,5 @@
 /**
- * Calls a worker's `onCompleted` and `onDeadLetter`, and the coordinator's `onFailed`, once the store has confirmed a
+ * Calls a worker's `onCompleted` and `onDeadLetter`, and the `Coordinator`'s `onFailed`, once the store has confirmed a
  * job's outcome.
  */
 import type { AsyncLocalStorage } from 'node:async_hooks';
@@ -10,9 +10,10 @@ import { withTimeout } from '../../../runtime/async/time.ts';
 import { REQUEST_TIMEOUT_MS } from '../../../runtime/intercept.ts';
 import type { Attempt, WorkerConfig } from './attempt.ts';
 
-// Undefined where the module is missing, as in a browser. A static import would make the whole package fail to load.
+// `asyncHooks` is undefined outside Node.js, as in a browser. There, a static import of `node:async_hooks` would make
+// the whole package fail to load.
 const asyncHooks = globalThis.process?.getBuiltinModule?.('node:async_hooks');
-/** The attempt whose hook the current code runs in. */
+/** While code runs inside an `onCompleted` or `onDeadLetter` hook, this holds the attempt that the hook is for. */
 const current: AsyncLocalStorage<unknown> | undefined = asyncHooks && new asyncHooks.AsyncLocalStorage();
 
 /**
@@ -116,8 +117,9 @@ export class Hooks<Tx> {
   }
 
   /**
-   * Finds out how a job has ended. A confirmed completion needs no read. A confirmed failure does, because the store
-   * cancels the job instead of dead-lettering it if a cancellation had been requested.
+   * Returns the state in which an attempt has left its job, or undefined if that is unknown. It reads the job, unless
+   * the store has applied a completion. An applied failure still needs the read, because the store cancels the job
+   * instead of dead-lettering it if a cancellation had been requested.
    */
   async #endingOf(
     attempt: Attempt<Tx>,
@@ -131,7 +133,8 @@ export class Hooks<Tx> {
     );
     if (isApplied) return { state: stored?.state === 'cancelled' ? 'cancelled' : 'dead' };
     if (stored !== undefined) return stored.attempt === attempt.job.attempt ? stored : undefined;
-    // The job's retention is so short that it has been deleted already.
+    // The job no longer exists, because its retention is short. It counts as completed only if the handler has
+    // succeeded and its transaction may have completed the job.
     return attempt.mayBeCompleted && outcome.kind === 'complete'
       ? { state: 'completed', result: outcome.result }
       : undefined;
