@@ -1,12 +1,12 @@
-/** The rules of the index of jobs. See `JobIndex`. */
+/** Implements `JobIndex` for the queue model: adds search terms to jobs, and finds and counts the indexed jobs. */
 import type { JobIndexSearch, JobPhase, UnindexedJob } from '../../ports/job-index.ts';
 import { endingIn, isCancelled, keyRangeOf, positionIn, termsText } from '../support/queues/job-index.ts';
 import type { Job } from './job.ts';
 import type { QueueModel } from './queue-model.ts';
 
 /**
- * Returns the job with its search terms added. Returns undefined if the job already has terms, has expired, or
- * disagrees with `phase` about whether it is cancelled.
+ * Returns the job with its search terms added. Returns undefined if the job already has terms or has expired. It also
+ * returns undefined if the job is cancelled but `phase` is not a phase of cancelled jobs, or the reverse.
  */
 export function indexed(job: Job, { terms, phase }: UnindexedJob): Job | undefined {
   if (job.terms !== undefined || job.stage === 'expired') return undefined;

@@ -1,4 +1,4 @@
-/** The storage that {@link QueueModel} runs on. It knows no rule of the queue. */
+/** The storage interface that {@link QueueModel} runs on. It only stores and indexes jobs, and has no queue logic. */
 import type { JournalRead } from '../../ports/journal-store.ts';
 import type { KeyRange } from '../support/queues/job-index.ts';
 import { hasEnded } from '../support/queues/queue-stages.ts';
@@ -40,7 +40,10 @@ export interface JobTable {
   record(id: string, list: JobList, position: number): string;
   /** Deletes a job with everything that belongs to it. */
   delete(id: string): void;
-  /** Returns the first jobs of a range in the order of their keys, or its last ones in reverse. `limit` is finite. */
+  /**
+   * Returns up to `limit` jobs of a range, in index order. With `isReversed`, it scans backwards from the end of the
+   * range. `limit` must be finite.
+   */
   scan(range: JobRange, limit: number, isReversed?: boolean): Job[];
   /** Counts the jobs of a range, and may stop at `limit`. */
   count(range: JobRange, limit: number): number;
@@ -73,7 +76,10 @@ export function stageOrder(job: Job): string {
   return stage === 'blocked' ? seq : timeKey(due) + (hasEnded(stage) ? place : seq);
 }
 
-/** Returns the key of a job in each index, or undefined where it is not listed. No two jobs of a queue share a key. */
+/**
+ * Returns a job's sort key in each index, or undefined for an index that does not list the job. Within an index, each
+ * job of a queue has a different sort key.
+ */
 export function indexKeys(job: Job): Record<JobIndex, string | undefined> {
   const { stage, turn, key, dedupe } = job;
   return {

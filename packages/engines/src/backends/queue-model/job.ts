@@ -37,7 +37,7 @@ export interface Job {
   readonly started?: number | undefined;
   readonly progress?: string | undefined;
   readonly error?: string | undefined;
-  /** The number of records in its journal, and in its inbox. */
+  /** `journal` and `inbox` are the numbers of records in those two lists of the job. */
   readonly journal?: number | undefined;
   readonly inbox?: number | undefined;
   readonly version?: number | undefined;
@@ -102,8 +102,8 @@ export const withoutVersion = (order: string): string =>
   order.startsWith(VERSIONED) ? order.slice(VERSIONED.length + VERSION_DIGITS) : order;
 
 /**
- * Returns an index position just past all claimable jobs that have the same version and priority as the job at `order`,
- * which is a {@link claimOrder}.
+ * Returns a sort key just past all claimable jobs that have the same version and priority as one job. `order` is that
+ * job's {@link claimOrder}.
  */
 export const beyondRank = (order: string): string =>
   `${order.slice(0, (order.startsWith(VERSIONED) ? versionKey(0).length : 0) + rankKey(0).length)}~`;
@@ -124,8 +124,8 @@ export const versionSpans = (versions: readonly number[] = []): Span[] => [
 ];
 
 /**
- * Whether a delayed job has a key, but neither has a slot nor waits for one. That is the case until the job is due, if
- * its key has several slots.
+ * Whether a job is delayed and has a key, but neither has a slot nor waits for one. If a key has several slots, its
+ * delayed jobs stay in this state until they are due.
  */
 export const isIdle = ({ stage, key, turn }: Job): boolean =>
   stage === 'delayed' && key !== undefined && turn === undefined;

@@ -95,7 +95,7 @@ export function reopen(model: QueueModel, reopening: JobReopening, condition?: J
   const { id, before, data } = reopening;
   if (payload(model, id) !== before) return false;
   const [job] = model.change(model.loadIf([id], condition), (found, at) => reopened(found, reopening, at));
-  // The job is read again, because the change may have given it a slot.
+  // Read the job again, because `model.change` may also have given it a slot of its key, which `job` does not show.
   if (job !== undefined) model.table.put(model.table.get(id)!, { data, result: null });
   return job !== undefined;
 }

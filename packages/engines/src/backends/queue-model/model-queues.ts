@@ -66,9 +66,10 @@ export abstract class ModelQueues<Tx = never> implements QueueStore<Tx> {
   exchange(queue: string, settlements: readonly QueueSettlement[], claim?: QueueClaimRequest): Promise<QueueExchange> {
     return this.write(queue, (model) => {
       const exchange = model.exchange(settlements, claim);
-      // `hasQueued` decides whether other workers are woken. Settlements can make jobs claimable. If this worker also
-      // claims, it takes those jobs itself, so nobody is woken. A claim with `versions` may be unable to take them, so
-      // in that case the model's own value is kept.
+      // Settlements can make jobs claimable, and `write` wakes the other workers if `hasQueued` is set. Wake them only
+      // if this exchange settles jobs without a claim, because a claim takes the claimable jobs itself. The exception
+      // is a claim with `versions`, which cannot take jobs of other versions. For such a claim, leave `hasQueued` as
+      // the model has set it.
       if (claim?.versions === undefined) model.hasQueued = claim === undefined && settlements.length > 0;
       return exchange;
     });
@@ -203,7 +204,7 @@ export abstract class ModelQueues<Tx = never> implements QueueStore<Tx> {
 
   /**
    * Announces the output records that this store object appends. If other processes share the store, the subclass must
-   * override it, as it must `endings`.
+   * override this method with a stream that also reports their records, or that never yields.
    */
   async *outputs(queue: string, signal: AbortSignal): AsyncGenerator<void, void> {
     yield;

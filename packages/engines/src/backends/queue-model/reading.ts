@@ -50,7 +50,10 @@ export class QueueReader {
     this.wallMs = wallMs;
   }
 
-  /** The time until a job is due or a claim expires. */
+  /**
+   * The milliseconds until the next delayed job is due or the next claim expires. Undefined if no job is delayed or
+   * running.
+   */
   get dueInMs(): number | undefined {
     const next = [...this.table.scan(inStage('delayed'), 1), ...this.table.scan(inStage('running'), 1)];
     return next.length === 0 ? undefined : Math.max(0, Math.min(...next.map(({ due }) => due)) - this.now);
@@ -189,8 +192,8 @@ export class QueueReader {
 }
 
 /**
- * Returns the first of `jobs` that fit into one response of `CLAIM_MAX_BYTES`. The very first job is included whatever
- * its size.
+ * Returns the longest prefix of `jobs` that fits into a response of `CLAIM_MAX_BYTES`. The first job is always
+ * included, even if it is larger than that.
  */
 export function fitting(jobs: readonly Job[], valueMaxBytes?: number): Job[] {
   let sizeBytes = 0;

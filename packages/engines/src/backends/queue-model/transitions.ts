@@ -61,8 +61,8 @@ const finished = (job: Job, stage: FinishedJobState, { now, position }: Moment):
 });
 
 /**
- * `NewQueueJob`, with its fields listed so that adding one causes a compile error here. Handle the new field in
- * `created` or its callers, and then list it.
+ * Makes the compiler report a new field of `NewQueueJob`. Handle the new field in `created` or its callers, and then
+ * add it to this list.
  */
 type StoredJob = EveryField<
   NewQueueJob,

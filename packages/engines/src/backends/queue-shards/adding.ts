@@ -12,7 +12,10 @@ import { randomId } from '../../runtime/random-id.ts';
 import type { ShardSet } from './shard-set.ts';
 import type { ForwardWrite, Identity, StoredForward } from './shard-store.ts';
 
-/** How long to wait for another sender that has reserved an identity, but has not stored its job yet. */
+/**
+ * The maximum time that an `add` waits for another `add` that has reserved the same id or dedupe key, but has not
+ * stored its job yet.
+ */
 const WAIT_MAX_MS = 1000;
 const POLL_MS = 10;
 
@@ -77,8 +80,9 @@ export class ShardedAdd {
     const entries = this.#entries;
     const displaced = entries.filter(isDisplaced);
     let open = entries;
-    // `#reserve` can already change the queue: if another shard has a job with a debounced job's dedupe key, it
-    // replaces that existing job's payload.
+    // Whether this `add` may have changed the queue even if it fails. For a debounced job, `#reserve` may find an
+    // existing job with the same dedupe key in another shard. `#reserve` then replaces that job's payload, before any
+    // new job is stored.
     let mayHaveAdded = displaced.some(({ job }) => job.replaces);
     try {
       if (displaced.length > 0) await this.#reserve(displaced);
@@ -89,9 +93,9 @@ export class ShardedAdd {
       await this.#shards.toEach(open, shardsOf(open), (name, own) => this.#store(name, own));
     } catch (error) {
       if (this.#used.size === 0) throw error;
-      // The call is refused, so it ends its reservations. Otherwise later calls with the same ids or dedupe keys would
-      // wait for them. This leaves forwarding records without a job, which a later `add` replaces or maintenance
-      // deletes.
+      // A shard has refused an id that is in use, so this `add` fails. End the reservations that this `add` has made.
+      // Otherwise later calls with the same ids or dedupe keys would wait for them. The forwarding records remain
+      // without a job, until a later `add` replaces them or maintenance deletes them.
       await this.#endReservations(displaced.filter(({ isReserved }) => isReserved));
       throw new UsedIdsError(this.#used, mayHaveAdded);
     }
@@ -145,8 +149,8 @@ export class ShardedAdd {
   async #reserve(entries: readonly Entry[]): Promise<void> {
     const shards = this.#shards;
     for (let left = entries, round = 0; left.length > 0; round++) {
-      // The first two rounds need no pause: one finds forwarding records whose job is gone, and the next replaces them.
-      // If entries are still left, another process is adding the same identity, and needs time to finish.
+      // The first two iterations need no pause: the first finds forwarding records whose job is gone, and the second
+      // replaces them. If entries are left after that, another process is adding the same identity and needs time.
       if (round > 1) await this.#pause();
       const found = await shards.map(left, homesOf(left), (home, own) => shards.store.reserve(home, this.#writes(own)));
       for (const [at, entry] of left.entries()) entry.isReserved = found[at] === undefined;
@@ -160,9 +164,9 @@ export class ShardedAdd {
   }
 
   /**
-   * Checks for each entry whether the shard that `forwards` names for it has a job with the same identity. If so, the
-   * entry is a duplicate and gets its `outcome`. If not, its forwarding record is marked for replacement, unless that
-   * record is still pending.
+   * Looks for a job with each entry's identity. `forwards` has each entry's forwarding record, which names the shard to
+   * look in. If a job exists there, the entry is a duplicate and gets its `outcome`. Otherwise the forwarding record is
+   * marked for replacement, unless the process that wrote it may still be storing the job (`isPending`).
    */
   async #probe(entries: readonly Entry[], forwards: readonly StoredForward[]): Promise<void> {
     const shards = this.#shards;
@@ -178,8 +182,8 @@ export class ShardedAdd {
 
   /**
    * Confirms the reservations of jobs that are now stored. If this process has stalled, another process may have taken
-   * over a reservation and added the same job. This call's job is then cancelled and deleted as a duplicate, but only
-   * if it has a chosen id.
+   * over a reservation and added the same job. If that job has a chosen id, the duplicate that this process has stored
+   * is cancelled and deleted. A duplicate with only a dedupe key is kept.
    */
   async #confirm(entries: readonly Entry[]): Promise<void> {
     const shards = this.#shards;
@@ -191,8 +195,9 @@ export class ShardedAdd {
       await store.queues.cancel(name, ids);
       await store.queues.delete(name, ids);
     });
-    // A deleted duplicate that has a fingerprint must still be compared with the job that the other process has added.
-    // This error makes the caller retry the `add`, which does that comparison.
+    // The jobs in `late` were deleted above, because another process has taken over their ids. If one of them has a
+    // fingerprint, that fingerprint must still be compared with the one that the other process has stored. This error
+    // makes the caller retry the `add`, and the retry compares them.
     if (late.some(({ job }) => job.fingerprint !== undefined)) throw this.#contended();
     for (const entry of late) entry.outcome = { id: undefined };
   }

@@ -14,7 +14,7 @@ const VISIT_MS = 20;
 const ATTEMPTS_REMEMBERED = 1000;
 const HELD_REMEMBERED = 100_000;
 
-/** One attempt of a claim request. `shard` is where it was sent last. */
+/** One attempt of a claim request. An attempt can try several shards, and `shard` is the latest of them. */
 interface Attempt {
   shard: number | undefined;
 }
@@ -89,8 +89,8 @@ export class ShardedClaims {
   async #claimInNewRound(claim: QueueClaimRequest, attempt: Attempt): Promise<QueueExchange['jobs']> {
     const round = await this.#shardsWithWork(claim);
     for (const [at, shard] of round.entries()) {
-      // Stops if the worker has retried this claim request meanwhile. The worker no longer waits for `attempt` then, so
-      // it would never run any jobs that `attempt` claimed.
+      // Stop if the worker has retried this claim request in the meantime. The worker no longer waits for the old
+      // `attempt`, so it would never run the jobs that this attempt claims.
       if (this.#attempts.peek(claim.claimId) !== attempt) break;
       this.#round = round.slice(at);
       attempt.shard = shard;

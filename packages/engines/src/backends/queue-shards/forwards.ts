@@ -4,9 +4,11 @@ import { type ShardSet, sumOf } from './shard-set.ts';
 import type { Identity } from './shard-store.ts';
 
 /**
- * How many of the ids passed to `locate` are expected not to exist. If their home shards lack more of them than that,
- * `locate` searches all shards. `half` is for ids from the application: `storedIdsOf` can turn one such id into two
- * candidates, of which only one exists.
+ * The share of the ids passed to `locate` that may normally have no job. If the home shards find no job for a larger
+ * share, `locate` searches all shards.
+ *
+ * Use `half` for ids from the application. `storedIdsOf` can turn one such id into two candidates, and only one of them
+ * exists.
  */
 export type Missing = 'none' | 'half';
 
@@ -56,7 +58,10 @@ export async function deleteUnusedForwards(shards: ShardSet, which: 'due' | 'all
   return sumOf(await shards.toAll(deleteIn));
 }
 
-/** Returns a dummy job with this identity, for `ShardStore.probe`. It finds the existing job without changing it. */
+/**
+ * Returns a dummy job with this identity. `ShardStore.probe` uses it to find the existing job with that identity,
+ * without changing that job.
+ */
 function probeOf(identity: Identity): NewQueueJob {
   const isNamed = identity.startsWith('id ');
   const value = identity.slice(identity.indexOf(' ') + 1);

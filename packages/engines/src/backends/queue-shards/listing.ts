@@ -52,9 +52,9 @@ export async function listFinished(
   if (cursor !== undefined && !/^\d{1,15} \d{1,15} \d{1,3}$/.test(cursor)) throw invalidCursor(cursor);
   const [timeMs, seq, lastShard] = cursor?.split(' ').map(Number) ?? [];
   const direction = range.isEarliestFirst === true ? -1 : 1;
-  // `startOf` returns the position after which a shard's listing continues. Jobs in different shards can have equal
-  // positions, and are then listed in shard order. So for the shards after `lastShard`, it steps back by one, to
-  // include a job at exactly the cursor's position.
+  // `startOf` returns the finish time and `seq` after which a shard's listing continues. Jobs in different shards can
+  // be equal in both, and are then listed in shard order. So a shard after `lastShard` may still have an unlisted job
+  // that equals the cursor. For those shards, `seq` is moved back by one to include that job.
   const startOf = (shard: number): FinishedPosition | undefined =>
     cursor === undefined ? undefined : { timeMs: timeMs!, seq: shard > lastShard! ? seq! + direction : seq! };
   const { items, lastOf, hasMore } = await merge<StoredQueueJob & FinishedPosition>(shards, {
@@ -86,7 +86,10 @@ interface Merge<T> {
   readonly limit: number;
   sizeOf(item: T): number;
   compare(a: T, b: T): number;
-  /** Reads the items of a shard that follow `last`, or its first ones. */
+  /**
+   * Reads up to `count` items of one shard. It starts after the item `last`, or at the beginning if `last` is
+   * undefined.
+   */
   read(name: string, shard: number, count: number, last: T | undefined): Promise<Source<T>>;
 }
 

@@ -57,8 +57,8 @@ export class ShardRouter {
     return parts.map(({ length }) => {
       end += length;
       if (length === 1) return answers[end - 1];
-      // The combined answer omits `isNotified`, so the caller polls as usual. A shard may publish wake-ups only on its
-      // own server, where this process may not be subscribed.
+      // The combined answer omits `isNotified`, so that the caller does not rely on wake-ups and poll less often. A
+      // shard's wake-ups might be published only on that shard's server, where this process may not be subscribed.
       return { dueInMs: Math.min(...answers.slice(end - length, end).map((answer) => answer?.dueInMs ?? 0)) };
     });
   }

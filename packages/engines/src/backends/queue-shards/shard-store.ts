@@ -22,7 +22,7 @@ export interface Shard {
  */
 export const shardName = ({ queue, index, count }: Shard): string => `${queue}\0${index}\0${count}`;
 
-/** Returns undefined for the name of a whole queue. */
+/** Parses a name from {@link shardName}. Returns undefined if `name` is an ordinary queue name. */
 export function shardNamed(name: string): Shard | undefined {
   if (!name.includes('\0')) return undefined;
   const [queue, index, count] = name.split('\0');
@@ -81,14 +81,17 @@ export interface ShardStore {
   readonly queues: QueueStore;
   due(queries: readonly DueQuery[]): Promise<readonly (DueAnswer | undefined)[]>;
   /**
-   * Permanently stores the number of shards of a queue, unless a number is already stored or the queue is in use
-   * without shards. Returns the queue's actual number. Once a queue has shards, `queues` rejects all calls under its
-   * plain name.
+   * Permanently stores `count` as the number of shards of a queue, unless a number is already stored or the queue is in
+   * use without shards. Returns the queue's actual number of shards, which is 1 for a queue without shards. Once a
+   * queue has shards, the store `queues` accepts only the names of those shards, and rejects the queue's own name.
    */
   fixCount(queue: string, count: number): Promise<number>;
-  /** If `queues` has thrown `error` because the queue has shards, returns their number. */
+  /**
+   * Extracts a queue's number of shards from `error`. The store `queues` throws such an error if it is called with the
+   * name of a queue that has shards. Returns undefined for any other error.
+   */
   countIn(error: unknown): number | undefined;
-  /** Subscribes to the wake-ups of a shard on its own server, if the backend can. */
+  /** Subscribes to a shard's wake-ups on the server that stores the shard, if the backend supports that. */
   listen(shard: string): void;
   /**
    * Whether `error` says that `queues.add` stored nothing, because the shard has a forwarding record for one of the
@@ -96,20 +99,23 @@ export interface ShardStore {
    */
   isForwarded(error: unknown): boolean;
   /**
-   * Returns what `queues.add` would return for `jobs`, but stores no new job. Duplicates are handled as in `add`: their
-   * fingerprints are compared, and a debounced duplicate updates the existing job.
+   * Looks for duplicates of `jobs` in a shard, without storing any new job. Returns the ids that `queues.add` would
+   * return. Duplicates are handled as in `add`: their fingerprints are compared, and a debounced duplicate updates the
+   * existing job.
    */
   probe(shard: string, jobs: readonly NewQueueJob[]): Promise<readonly (string | undefined)[]>;
   /**
-   * Reserves identities, by storing pending forwarding records in the shard `home`. For each write, it returns
-   * undefined on success. If the identity already belongs to a shard other than the write's `shard`, it returns that
-   * location instead. A write whose `shard` is the home shard stores no record, and only deletes the record named by
-   * `replaces`.
+   * Reserves identities, by storing pending forwarding records in the shard `home`. Returns one result per write, which
+   * is undefined on success. If the identity already belongs to a shard other than the write's `shard`, the result says
+   * which shard has it.
+   *
+   * A write whose `shard` is the home shard stores no record. Such a write only deletes the existing record, if that
+   * record's `version` equals the write's `replaces`.
    */
   reserve(home: string, writes: readonly ForwardWrite[]): Promise<readonly (StoredForward | undefined)[]>;
   /**
-   * Ends reservations after their jobs are stored, and recreates records that are missing. For each write, it returns
-   * false if the identity now belongs to another shard.
+   * Confirms the pending forwarding records that `reserve` has stored, and recreates any that are missing. Call it once
+   * their jobs are stored. For each write, it returns false if the identity now belongs to another shard.
    */
   confirm(home: string, writes: readonly ForwardWrite[]): Promise<readonly boolean[]>;
   /**

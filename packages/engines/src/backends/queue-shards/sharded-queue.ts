@@ -66,8 +66,9 @@ export function shardedQueue(shards: ShardSet): ShardedQueue {
     },
     async purge(state, limit) {
       const count = await inTurn(shards, limit, (name, left) => queues.purge(name, state, left));
-      // Once all expired jobs are purged, unused forwarding records are deleted too. Workers normally do that, but the
-      // queue may have none left. If more records may remain, `limit` is returned, so that the caller purges again.
+      // After purging the last expired jobs, also delete unused forwarding records. Workers normally delete them, but
+      // the queue may no longer have workers. If more records may remain, return `limit`, so that the caller purges
+      // again.
       if (state !== 'expired' || count === limit) return count;
       return (await deleteUnusedForwards(shards, 'all')) >= MAINTAIN_MAX ? limit : count;
     },

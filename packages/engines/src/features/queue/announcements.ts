@@ -29,8 +29,8 @@ const CROWDED_POLLS: readonly { readonly callers: number; readonly ms: number }[
 const LISTENING_SLOWDOWN = 10;
 const LISTENING_POLL_MIN_MS = 1000;
 /**
- * The first polling interval after subscribing. The intervals start short and double, because a write that began before
- * the subscription may not be announced.
+ * The shortest polling interval just after subscribing. A write that began before the subscription may not be
+ * announced, and only a poll finds it. So the interval starts this short, and doubles with each poll.
  */
 const SUBSCRIBED_POLL_MS = 16;
 
@@ -42,8 +42,8 @@ export interface AnnouncementOptions {
   /** Called for an announcement that lists the jobs which have finished. The listeners are then not woken. */
   onNamed?(endings: readonly Ending[]): void;
   /**
-   * Limits how often all listeners are woken, which happens for each announcement that lists no jobs. The pause between
-   * two such wake-ups is this many milliseconds per listener, up to `ROUND_GAP_MAX_MS`.
+   * The minimum pause between two wake-ups of all listeners, in milliseconds per listener. The whole pause is at most
+   * `ROUND_GAP_MAX_MS`. Every announcement that lists no jobs asks for such a wake-up.
    */
   readonly gapPerListenerMs: number;
   /** Called when the last listener has left and the subscription is closed. */
@@ -94,7 +94,7 @@ export class Announcements {
 
   /**
    * Subscribes to the store's announcements, unless already subscribed. All listeners are called once when the
-   * subscription becomes active. It ends shortly after the last listener has been removed.
+   * subscription becomes active. The subscription ends shortly after the last listener has been removed.
    */
   subscribe(): void {
     if (this.#subscription !== undefined) return;

@@ -1,7 +1,7 @@
 /**
- * The internal queues that a worker serves beside its own, such as the timers of its schedules. Most are never used. So
- * a companion has no worker until its queue has a job, and until then costs only one lookup in the request of the
- * coordinator's shared poller (`WaitLoop`).
+ * Companions are the internal queues that a worker serves beside its own, such as the timers of its schedules. Most are
+ * never used, so a companion gets its own worker only once its queue has a job. Until then, it only adds one lookup to
+ * each request of the coordinator's shared poller (`WaitLoop`).
  */
 import { OwnContext, rejects } from '@quorate/patterns/base';
 import type { DueAnswer } from '../../ports/due-work.ts';
@@ -18,8 +18,8 @@ import { type QueueEmptyOptions, type QueueWorkOptions, workSettings } from './o
 import { type QueueWorker, Worker } from './worker/worker.ts';
 
 /**
- * How often a companion queue on standby is checked for jobs. `WaitLoop` polls for the whole `Coordinator`, and slows
- * down when the process is idle. A shorter interval here would prevent that.
+ * How often a companion queue on standby is checked for jobs. The check is part of the `Coordinator`'s shared poll
+ * (`WaitLoop`), which slows down when the process is idle. A shorter interval here would keep it from slowing down.
  */
 const STANDBY_POLL_MS = 5000;
 

@@ -28,7 +28,7 @@ const summaryOf = ({ name, message, code }: ErrorDetails): ErrorDetails => ({
   ...(code !== undefined && { code }),
 });
 
-/** Drops the first entries until the others fit. The last one always stays. */
+/** Drops the oldest entries until the JSON text of the rest fits into `maxBytes`. The newest entry always stays. */
 function latest<T>(entries: readonly T[], maxBytes: number): readonly T[] {
   let [sizeBytes, start] = [sizeOf(entries), 0];
   while (sizeBytes > maxBytes && start < entries.length - 1) sizeBytes -= sizeOf(entries[start++]) + 1;
@@ -59,8 +59,8 @@ export class JobHistory {
   #unsaved: string | undefined;
 
   /**
-   * @param worker The name of this process, to record in the job's options. It is normally stored only along with
-   * another change, so that most jobs need no write of their options.
+   * @param worker The name of this process. `JobHistory` adds it to the job's options whenever they change. The name
+   * alone normally causes no write, so the options of most jobs are never rewritten.
    */
   constructor(values: Values, options: StoredOptions, worker?: string) {
     this.#values = values;
@@ -117,8 +117,8 @@ export class JobHistory {
   }
 
   /**
-   * Encodes the job's `context`, which was stored when the job was added, again with the current codec. A job that
-   * never ends would otherwise depend on an old encryption key. Never throws.
+   * Re-encodes the job's `context` with the current codec. The context was encoded when the job was added, so a job
+   * that never ends would otherwise depend on an old encryption key. Never throws.
    */
   resealContext(): void {
     const { context } = this.#options;
@@ -148,7 +148,7 @@ export class JobHistory {
         const text = JSON.stringify(this.#values.pack(options, HISTORY_FIELDS));
         if (byteLength(text) <= OPTIONS_MAX_BYTES || (log ?? errors) === undefined) return text;
       } catch {
-        // The codec has failed. The job must be settled nevertheless, without its history.
+        // The codec has failed, but the job must still be settled. Keep dropping history, if necessary all of it.
       }
       const isLogLarger = log !== undefined && sizeOf(log) >= sizeOf(errors ?? []);
       options = isLogLarger ? { ...options, log: half(log) } : { ...options, errors: half(errors) };

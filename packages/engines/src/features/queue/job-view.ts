@@ -1,4 +1,7 @@
-/** Builds the job that a handler receives. It runs for every job, so the argument checks are set up only once. */
+/**
+ * Builds the job object that a handler receives. This code runs for every job, so the methods and their argument checks
+ * are created once and shared.
+ */
 import type { Caller } from '../../runtime/handlers/caller.ts';
 import { checked } from '../../runtime/validation/arguments.ts';
 import type { QueueDelay } from '../queue-jobs/job-options.ts';

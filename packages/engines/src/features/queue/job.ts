@@ -42,9 +42,9 @@ export interface QueueJob<D = unknown, R = unknown, Tx = never, Own extends Tx =
    * returns is the job's result. Rolls back and rejects with `lease-lost` if the worker has lost its claim. Rejects
    * with `unsupported` on a backend without transactions. On SQLite, `work` must be synchronous.
    *
-   * It works at every isolation level. On PostgreSQL above `read committed`, progress and log lines from inside it are
-   * stored only when the attempt ends. If your own code raises the isolation level, a worker detects that only through
-   * its first serialization failure, which costs one attempt.
+   * Every isolation level is supported. On PostgreSQL above `read committed`, the progress and log lines that `work`
+   * reports are stored only when the attempt ends. If your own code raises the isolation level, a worker does not know
+   * that until its first serialization failure. That failure costs the job one attempt.
    */
   transaction(work: (tx: Own) => R | Promise<R>): Promise<R>;
   /**
@@ -57,7 +57,10 @@ export interface QueueJob<D = unknown, R = unknown, Tx = never, Own extends Tx =
   [COMPLETE_WITHIN]?(tx: Tx, result: unknown): void;
 }
 
-/** Runs one attempt of a job. The job is completed if it resolves, and is retried or dead-lettered if it rejects. */
+/**
+ * Runs one attempt of a job. If the handler resolves, the job is completed. If the handler rejects, the job is retried
+ * or dead-lettered.
+ */
 export type QueueHandler<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx> = (
   job: QueueJob<D, R, Tx, Own>,
 ) => R | Promise<R>;
@@ -149,7 +152,10 @@ export interface QueueJobInfo<D = unknown, R = unknown> {
   readonly holdsKey?: true;
   /** The `dedupeKey` of a debounced job that has no `key`. */
   readonly dedupeKey?: string;
-  /** True if `valueMaxBytes` has left out the payload and the result. `data` is then null. */
+  /**
+   * True if the payload or the result exceeds the option `valueMaxBytes` of `list()`. Both are omitted in that case,
+   * and `data` is null.
+   */
   readonly isAbridged?: true;
 }
 

@@ -12,15 +12,15 @@ const CLEANUP_MS = 10_000;
  */
 const COUNTED_CLEANUP_MS = 250;
 /**
- * The pause before `maintain` is repeated if it has made no job claimable, as when a transaction has locked the due
- * jobs.
+ * The shortest pause before the next call of `maintain`, if the last call made no job claimable. That happens when a
+ * transaction has locked the due jobs, for example.
  */
 const CONTENDED_MS = 25;
 
 export class MaintenanceSchedule<Tx> implements Disposable {
   readonly #config: WorkerConfig<Tx>;
   readonly #retention: Retention;
-  /** The wait in which the worker's loop sleeps. It is woken when a cleanup becomes due. */
+  /** The worker's loop sleeps on this object. The schedule wakes the loop when a cleanup becomes due. */
   readonly #pause: WakeableWait;
   /** When to call `maintain` next: `#maintainAt` for jobs that become due, and `#cleanUpAt` to delete old jobs. */
   #maintainAt: number = Number.POSITIVE_INFINITY;
@@ -28,7 +28,10 @@ export class MaintenanceSchedule<Tx> implements Disposable {
   /** True if the worker has called the store's `maintain`, and has not called its `exchange` since. */
   #hasJustMaintained = false;
   #maintainedAt: number = Number.NEGATIVE_INFINITY;
-  /** While the worker is idle, this watch has the shared poller (`WaitLoop`) check for old jobs to delete. */
+  /**
+   * While the worker is idle, the shared poller (`WaitLoop`) checks for old jobs to delete. Disposing of this handle
+   * stops those checks.
+   */
   #retentionWatch: Disposable | undefined;
 
   constructor(config: WorkerConfig<Tx>, retention: Retention, pause: WakeableWait) {
@@ -47,7 +50,8 @@ export class MaintenanceSchedule<Tx> implements Disposable {
   }
 
   /**
-   * Whether a stopping worker must run a last cleanup, because finished jobs are kept only briefly or up to a count.
+   * Whether a stopping worker must call `maintain` once more to delete old jobs. That is needed if a cleanup is
+   * scheduled and retention is tight: `keepMs` or `keepDeadMs` is below `CLEANUP_MS`, or a count limit is set.
    */
   get owesCleanup(): boolean {
     return this.#cleanupMs < CLEANUP_MS && this.#cleanUpAt < Number.POSITIVE_INFINITY;
@@ -79,7 +83,7 @@ export class MaintenanceSchedule<Tx> implements Disposable {
     this.#maintainedAt = this.#now;
     this.#cleanUpAt = hasMore ? this.#now : this.#retention.retryAt;
     if (isWorking) this.#watchRetention();
-    // The worker's next exchange reports when the next job is due, and `exchanged` then sets this time again.
+    // The worker's next exchange reports when the next job is due, and `exchanged()` then sets `#maintainAt` again.
     this.#maintainAt = Number.POSITIVE_INFINITY;
     this.#hasJustMaintained = true;
   }
@@ -90,7 +94,7 @@ export class MaintenanceSchedule<Tx> implements Disposable {
 
   /**
    * Schedules a call of `maintain` to delete old jobs, after this worker has ended `endedCount` jobs. It also stops
-   * polling for old jobs, which is unnecessary while a busy worker calls `maintain` at intervals.
+   * `#retentionWatch`. A busy worker calls `maintain` regularly, so it need not poll for old jobs.
    */
   cleanUpSoon(endedCount: number): void {
     this.#retention.ended(endedCount);

@@ -81,11 +81,11 @@ export interface QueueEntry<D = unknown> extends QueueJobOptions {
 export interface QueueFinishedJob<D = unknown> {
   /** The id that `add()` returned. */
   readonly id: string;
-  /** A stored copy of the payload as it was added. */
+  /** The job's payload as it was added, decoded from its stored form. */
   readonly data: D;
   /** The key that the job was added with. */
   readonly key: string | undefined;
-  /** The number of its last attempt. */
+  /** The number of the job's last attempt. */
   readonly attempt: number;
 }
 
@@ -252,7 +252,7 @@ export interface WorkSettings
   readonly holdsKeys: boolean;
   /** The maximum number of concurrent handler calls. */
   readonly concurrentMax: number;
-  /** The number of jobs per handler call. */
+  /** The maximum number of jobs per handler call. */
   readonly sizeMax: number;
   readonly attemptsMax: number;
   readonly retryDelayMs: (failures: number, error: unknown) => number;
@@ -271,8 +271,11 @@ export interface WorkSettings
   /** The versions of the jobs that the worker claims, besides the jobs without one. */
   readonly versions?: readonly number[] | undefined;
   /**
-   * If set, a claim also returns the end of each job's journal and inbox, and whether the queue named here has no
-   * unfinished job whose key is that job's id. Only workflows set it. See `QueueClaimRequest.keyQueue`.
+   * The name of a workflow's signal queue. Only workflows set it. If it is set, a claim also returns, for each job:
+   * - the length and the last record of the job's journal and of its inbox;
+   * - whether the signal queue has no unfinished job whose key is the claimed job's id.
+   *
+   * See `QueueClaimRequest.keyQueue`.
    */
   readonly keyQueue?: string | undefined;
   /**
@@ -281,8 +284,8 @@ export interface WorkSettings
    */
   readonly identify?: ((job: ClaimedQueueJob) => Pick<Work, 'kind' | 'name' | 'id'>) | undefined;
   /**
-   * True for the worker of a companion queue. That worker is not listed or traced, and crashes are not blamed on its
-   * jobs.
+   * True for the worker of a companion queue. That worker is not added to the `ProcessDirectory` and is not traced.
+   * Crashes are not blamed on its jobs.
    */
   readonly isInternal?: boolean;
 }
@@ -348,12 +351,19 @@ export function checkState<State extends QueueJobState>(state: State, allowed: r
   throw invalid(`state must be one of ${allowed.join(', ')}, not ${shown(state)}`);
 }
 
-/** Deletes old completed and cancelled jobs in place of the store, because some of them must outlast `keepMs`. */
+/**
+ * Deletes a queue's old completed and cancelled jobs, in place of the store's own retention. The store considers only a
+ * job's age. So a queue needs a sweeper if some of its jobs must be kept for longer than `keepMs`, such as the child
+ * runs of a workflow.
+ */
 export interface Sweeper {
-  /** Whether the sweeper is in charge, so that the store must not delete completed and cancelled jobs by age. */
+  /** While this is true, only the sweeper deletes completed and cancelled jobs by age. The store must keep them. */
   readonly isActive: boolean;
   /** The monotonic time at which `sweep` should next be called. */
   readonly dueAt: number;
-  /** Called before each maintenance. It does a bounded amount of work, and never rejects. */
+  /**
+   * Deletes old jobs. The worker calls it before each call of the store's `maintain`. It does a bounded amount of work,
+   * and never rejects.
+   */
   sweep(keepMs: number): Promise<void>;
 }

@@ -117,7 +117,8 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   }
 
   /**
-   * Adds up to 10,000 jobs and 16 MiB in order, either all or none, and returns their ids.
+   * Adds several jobs in order, and returns their ids. Either all are added or none. One call can add up to 10,000
+   * jobs, with a total size of up to 16 MiB.
    *
    * @example
    * await emails.addMany(users.map(({ id, email }) => ({ data: { to: email }, key: id })));
@@ -227,7 +228,8 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   /**
    * Waits for a job to complete, and returns a copy of what its handler returned. Rejects with `refused` and the reason
    * `job-failed`, `job-cancelled` or `not-found` if there will be no result. The `cause` of `job-failed` is the
-   * handler's last error. If the result could not be stored, it rejects with the outcome `applied`.
+   * handler's last error. If the job has completed but its result could not be stored, the call rejects with an error
+   * whose `outcome` is `applied`.
    */
   async result(id: string, options: QueueResultOptions = {}): Promise<R> {
     const wait = () =>
@@ -256,7 +258,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   }
 
   /**
-   * Cancels the waiting and delayed jobs, and returns their number. One that starts during the call is left running.
+   * Cancels the waiting and delayed jobs, and returns their number. A job that starts during the call keeps running.
    *
    * @example
    * await emails.cancelAll({ key: 'acme' });
@@ -338,7 +340,8 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
 
   /**
    * Moves a job that a SQL function has added from the intake into the queue. Returns whether the caller should look
-   * for the job again. That is true whenever there is an intake, because a worker may also just have moved the job.
+   * for the job again. Returns true whenever the queue has an intake, even if this call moved nothing, because a worker
+   * may just have moved the job.
    */
   async #adopt(id: string): Promise<boolean> {
     await this.#intake?.adopt(id);

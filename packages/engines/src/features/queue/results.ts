@@ -1,10 +1,10 @@
 /**
- * Waits for the results of jobs. A worker of the same coordinator hands a result over directly. For other jobs, the
- * store announces when some have finished, or is polled if it cannot. Callers that wait on one queue share requests.
+ * Waits for the results of jobs. If a worker of the same coordinator runs the job, it passes the result to the caller
+ * directly. Otherwise the store announces that jobs have finished. A store that makes no announcements is polled.
+ * Callers that wait on the same queue share requests.
  *
- * An announcement can carry a small result. The announcement may be late, and its id may belong to another job by then.
- * So it includes a digest of the payload, and its result is used only if the job that the caller has read has the same
- * digest.
+ * An announcement can carry a small result. It may arrive late, when another job has reused the id. So it includes a
+ * digest of the payload. The caller uses the announced result only if the job that it has read has the same digest.
  */
 import { hashKey } from '@quorate/patterns/partitioning';
 import type { Ending, StoredQueueJob } from '../../ports/queue-store.ts';
@@ -21,30 +21,34 @@ import { Announcements, ReadPacer } from './announcements.ts';
 
 /**
  * These limits space out the reads of `result()`, because a busy queue announces finished jobs constantly. After an
- * announcement, a caller delays its read by up to `GAP_MAX_MS`. After waking all waiting callers, the process also
- * pauses for `GAP_PER_CALLER_MS` per caller before it wakes them all again.
+ * announcement, a caller delays its read by up to `GAP_MAX_MS`. An announcement that lists no jobs wakes all waiting
+ * callers. The pause between two such wake-ups is `GAP_PER_CALLER_MS` for each caller.
  */
 const GAP_MAX_MS = 10;
 const GAP_PER_CALLER_MS = 0.25;
 /**
- * The shortest polling interval while a test sandbox fast-forwards its clock, as a fraction of the caller's total
- * waiting time. Long intervals delay no result there, because a sandbox announces every finished job.
+ * While a test sandbox fast-forwards its clock, the polling interval is at least this fraction of the time that the
+ * caller has waited so far. That delays no result, because a sandbox announces every finished job.
  */
 const SKIPPING_FRACTION = 0.1;
-/** A read may take this long even if `waitMaxMs` ends sooner, so that a result that exists is always returned. */
+/**
+ * The shortest timeout for reading a job. It applies even if less of `waitMaxMs` is left, so that `result()` still
+ * returns a result that is already stored.
+ */
 const READ_MIN_MS = 1000;
 const READ_MAX_MS = 60_000;
-/** The number of jobs per request. */
+/** The most jobs that a poll for results reads in one request. */
 const PAGE_MAX = 100;
 /**
- * A poll for results reads payloads and results only up to `POLLED_MAX_BYTES`. If a completed job has larger ones, it
- * is read again. Jobs with values up to `BATCHED_MAX_BYTES` share that request, and larger jobs get one each.
+ * Size limits for a job's payload and for its result. A poll omits both values if either exceeds `POLLED_MAX_BYTES`.
+ * The completed jobs whose values were omitted are read again together, with the limit `BATCHED_MAX_BYTES`. A job that
+ * exceeds this limit too is read in a request of its own.
  */
 const POLLED_MAX_BYTES = 512;
 const BATCHED_MAX_BYTES = 65_536;
 /**
- * A poll for few jobs may read larger values: its limit per job is this size divided by the number of jobs, but at
- * least `POLLED_MAX_BYTES`.
+ * Raises the size limit of a poll that reads few jobs. The limit for each job is this size divided by the number of
+ * jobs, but at least `POLLED_MAX_BYTES`.
  */
 const POLL_MAX_BYTES = 4096;
 
@@ -203,7 +207,7 @@ export class Results {
     signal?.throwIfAborted();
     this.#wanted.set(queue, (this.#wanted.get(queue) ?? new Set<string>()).add(id));
     const reading = this.#reads.join(queue, () => this.#readWanted(queue, read));
-    // Closing the `Coordinator` aborts the wait for this read, unless the closing had begun before it.
+    // Stop waiting for this read when the `Coordinator` starts to close. If it is already closing, wait for the read.
     const closing = this.#context.shutdown.closing.aborted ? undefined : this.#context.shutdown.closing;
     const timeoutMs = Math.min(READ_MAX_MS, Math.max(READ_MIN_MS, leftMs));
     try {

@@ -21,13 +21,13 @@ import { type HeldJob, RELEASE } from './worker/attempt.ts';
 
 export interface Line<Stage> {
   /**
-   * The stage to which this line belongs. A waiter passes the stages in the order of `WaitLinesOptions.stages`. It is
-   * in at most one line per stage.
+   * The kind of line, such as the kind for rate limits. A waiter is in at most one line of each kind. It joins its
+   * lines in the order of `WaitLinesOptions.stages`.
    */
   readonly stage: Stage;
   readonly key: string;
   readonly slots: number;
-  /** The time from when a ticket gets a slot until the first check that its waiter still needs the slot. */
+  /** The delay before the first check that a waiter still needs its slot. It starts when the ticket gets the slot. */
   readonly checkMs: number;
 }
 
@@ -55,12 +55,10 @@ interface Ticket<Waiter, Stage> {
   readonly lines: readonly Line<Stage>[];
 }
 
-/**
- * The state that is stored in the `options` of a ticket's job once it has a slot. `sinceMs` is when it got the slot.
- */
+/** The state of a ticket that has a slot, stored in the job's `options`. `sinceMs` is when the ticket got the slot. */
 interface Turn {
   readonly sinceMs: number;
-  /** Whether the waiter has joined its next line, or has been woken. */
+  /** Whether `#handle` has put the waiter into its next line or, if this line is the last, has woken the waiter. */
   readonly isPassedOn: boolean;
 }
 
@@ -154,9 +152,9 @@ export class WaitLines<Waiter extends readonly string[], Stage extends string> {
   }
 
   /**
-   * Puts a waiter into the first of `lines`. It joins each further line once it has a slot in the one before. Returns
-   * false if the waiter may have been in the line already, as after a crash. The waiter may then have a slot, so it
-   * must call `placeOf`.
+   * Puts a waiter into the first of `lines`. The waiter joins each further line once it has a slot in the one before.
+   * Returns false if the waiter may have been in the first line already, as after a crash. The waiter may then have a
+   * slot, so it must call `placeOf`.
    */
   async join(waiter: Waiter, lines: readonly Line<Stage>[]): Promise<boolean> {
     const { stage, key, slots } = lines[0]!;
@@ -174,8 +172,8 @@ export class WaitLines<Waiter extends readonly string[], Stage extends string> {
   }
 
   /**
-   * Returns the stages of the lines in which a waiter has a ticket, and whether it is still waiting for its turn in the
-   * last of those lines.
+   * Reports where a waiter is in `lines`. `stages` has the `stage` of each line in which the waiter has a ticket.
+   * `isWaiting` is whether the waiter is still waiting for its turn in the last of those lines.
    */
   async placeOf(
     waiter: Waiter,
@@ -189,8 +187,8 @@ export class WaitLines<Waiter extends readonly string[], Stage extends string> {
   }
 
   /**
-   * Removes a waiter's tickets. Never rejects, because a ticket that is left behind is removed by a later `isWaiting`
-   * check.
+   * Removes a waiter's tickets. Never rejects. If a removal fails, `#handle` removes that ticket later, when it finds
+   * that the waiter no longer needs its slot.
    */
   async leave(waiter: Waiter, stages: readonly Stage[] = this.#options.stages): Promise<void> {
     await Promise.allSettled(stages.map((stage) => this.#removals.add(this.#idOf(waiter, stage))));
@@ -210,9 +208,9 @@ export class WaitLines<Waiter extends readonly string[], Stage extends string> {
   }
 
   /**
-   * Handles a ticket that has a slot. The first time, it puts the waiter into its next line, or wakes the waiter if
-   * there is none. Later it checks that the waiter still needs the slot. In between, the ticket is released with a
-   * delay, which keeps its slot.
+   * Handles a ticket that has a slot. The first call for a ticket puts the waiter into its next line. If this line is
+   * the last, that call wakes the waiter instead. Later calls check that the waiter still needs the slot. Between
+   * calls, the ticket's job is released with a delay, and keeps its slot.
    */
   async #handle({ job }: HeldJob, wake: Wake<Waiter>): Promise<QueueOutcome> {
     const { waiter, lines }: Ticket<Waiter, Stage> = JSON.parse(job.data);
@@ -222,13 +220,15 @@ export class WaitLines<Waiter extends readonly string[], Stage extends string> {
     const nowMs = Math.floor(this.#context.serverClock.now());
     const { sinceMs = nowMs, isPassedOn: wasPassedOn = false }: Partial<Turn> = JSON.parse(job.options ?? '{}');
     const isJoined = wasPassedOn || (later.length > 0 && (await this.join(waiter, later)));
-    // A waiter with a further line counts as passed on even if it may have missed the wake-up. Otherwise the next run
-    // of this method would put it into that line again, although it may have left the line by then.
+    // If `join` returned false, the waiter may already have a slot in the next line, so wake it. That case counts as
+    // passed on even if `wake` returns false. Otherwise the next call of `#handle` would repeat the `join`, and could
+    // put the waiter back into a line that it has left.
     const isPassedOn = isJoined || (await wake(waiter)) || later.length > 0;
     const isWoken = wasPassedOn && later.length === 0;
     if ((wasPassedOn || !isPassedOn) && !(await isWaiting(waiter, { sinceMs, isWoken }))) {
       await this.leave(waiter);
-      // The waiter may have begun to wait again, relying on the tickets that have just been removed.
+      // The waiter may have begun a new wait that relies on the tickets that `leave` has just removed. Wake the waiter,
+      // so that it notices that they are gone.
       await wake(waiter);
       return RELEASE;
     }

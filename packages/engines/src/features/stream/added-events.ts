@@ -25,8 +25,8 @@ export async function countAdded<Tx>(log: Log<Tx>, activeAt: Instant): Promise<n
   const { head, nowMs } = snapshot.state;
   let counted = decode<Counted>(record)?.position;
   if (head === (counted ?? 0)) return 0;
-  // Without a usable counted position, start counting one minute before `activeAt`. The position is missing at first,
-  // and can be beyond the head if a failover has lost the latest events.
+  // If `counted` is missing or beyond the head, start counting one minute before `activeAt`. It is missing until the
+  // first count. It can be beyond the head if a failover has lost the latest events.
   if (counted === undefined || counted > head) {
     const activeMs = nowMs - Math.ceil(log.context.env.clock.monotonic() - activeAt);
     counted = await positionBefore(log, snapshot, activeMs - MINUTE_MS);

@@ -22,8 +22,9 @@ export interface StreamEntry<E = unknown> extends WhenUsedOptions {
   /** Any storable value of up to 1 MiB. */
   readonly body: E;
   /**
-   * Up to 128 printable ASCII characters, without spaces. While the stream keeps an event that was given this id,
-   * a repeat is not appended, and one with another key or body is refused. Default: a random id.
+   * The event's id: up to 128 printable ASCII characters, without spaces. Default: a random id. While the stream keeps
+   * an event that was appended with this id, appending the same event again does nothing. Appending an event with this
+   * id but another key or body is refused.
    */
   readonly id?: string | undefined;
 }
@@ -56,7 +57,7 @@ export interface StreamEvent<E = unknown> extends Omit<StreamEntry<E>, 'whenUsed
 export interface StreamDelivery<E = unknown> extends StreamEvent<E> {
   /** The number of this attempt, starting at 1. */
   readonly attempt: number;
-  /** Aborts after `runMaxMs`, when the consumer has lost the partition, and on `close()`. */
+  /** Aborts in three cases: `runMaxMs` has passed, the consumer has lost the partition, or `close()` was called. */
   readonly signal: AbortSignal;
 }
 
@@ -66,16 +67,18 @@ export interface StreamBatch<Tx = never, Own extends Tx = Tx> {
   readonly partition: number;
   /** The number of the attempt for the first event, starting at 1. */
   readonly attempt: number;
-  /** Aborts after `runMaxMs`, when the consumer has lost the partition, and on `close()`. */
+  /** Aborts in three cases: `runMaxMs` has passed, the consumer has lost the partition, or `close()` was called. */
   readonly signal: AbortSignal;
   /**
-   * Runs `work` in a transaction that also moves the group past this batch, so that its writes happen exactly once.
-   * Rolls back and rejects with `lease-lost` if the consumer has lost the partition. Needs a SQL backend. On SQLite,
-   * `work` must be synchronous. If the handler's last transaction fails, so does the batch, even if the error is
-   * caught.
+   * Runs `work` in a transaction that also moves the group past this batch, so that the writes of `work` happen exactly
+   * once. Rolls back and rejects with `lease-lost` if the consumer has lost the partition. Needs a SQL backend. On
+   * SQLite, `work` must be synchronous.
    *
-   * To skip the events after a failure, commit an empty transaction. If the process is paused just before the commit,
-   * the partition waits. PostgreSQL ends the transaction after `ttlMs`. On MySQL and SQLite, end the process.
+   * If the handler's last transaction fails, the batch fails too, even if the handler catches the error. To skip the
+   * batch's events instead, catch the error and then commit an empty transaction.
+   *
+   * If the process is paused just before the commit, its open transaction blocks the partition. PostgreSQL ends that
+   * transaction after `ttlMs`. On MySQL and SQLite, you must end the process.
    */
   transaction<T>(work: (tx: Own) => T | Promise<T>): Promise<T>;
   /**
@@ -89,8 +92,8 @@ export interface StreamBatch<Tx = never, Own extends Tx = Tx> {
 export type StreamHandler<E> = (event: StreamDelivery<E>) => unknown;
 
 /**
- * Handles consecutive events of one partition. If it rejects, they are retried together once. Each further failure
- * halves the batch, and each success doubles it again.
+ * Handles consecutive events of one partition. If the handler rejects, the first retry has the same batch size. Each
+ * further failure halves the batch size, and each success doubles it again.
  */
 export type StreamBatchHandler<E, Tx = never, Own extends Tx = Tx> = (
   events: readonly StreamEvent<E>[],
@@ -197,7 +200,7 @@ export function withTrace(events: readonly RequestedEvent[], trace: TraceContext
 export const headersOf = ({ headers }: Pick<StoredStreamEvent, 'headers'>): Headers =>
   headers === '' ? NO_HEADERS : JSON.parse(headers);
 
-/** The copy of an event for the stream of dead letters. It keeps its ids, its context and its trace. */
+/** Returns the copy of an event for the stream of dead letters. The copy has the event's ids, context and trace. */
 export function deadLetterOf(
   values: Values,
   event: StoredStreamEvent,

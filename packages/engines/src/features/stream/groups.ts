@@ -29,11 +29,14 @@ const GROUPS_MAX = 100;
 export interface StreamSeekResult {
   /** The group continues after this position. */
   readonly position: number;
-  /** The number of events after it. */
+  /** The number of events in the stream after `position`. */
   readonly lag: number;
 }
 
-/** Creates the group unless it exists, and returns it. Without `from`, it starts at the first event that is left. */
+/**
+ * Creates the group unless it exists, and returns it. Without `from`, a new group starts at the oldest event that the
+ * stream still has.
+ */
 export function join<Tx>(log: Log<Tx>, name: string, from: StreamStart | OwnedStart | undefined): Promise<Group> {
   if (typeof from === 'object' && 'owner' in from) return joinAsOwner(log, name, from);
   return create(log, name, (snapshot) => newGroup(log, snapshot, name, from));
@@ -72,9 +75,9 @@ async function joinAsOwner<Tx>(log: Log<Tx>, name: string, { owner, from, declar
 }
 
 /**
- * Creates a group again after a failover has lost it. `lost.start` has the offsets after which the group began, at the
- * time `lost.sinceMs`. If the failover also lost events, newer events may have reused offsets up to `lost.start`. So
- * the group starts early enough to include every event that was appended since `lost.sinceMs`.
+ * Creates a group again after a failover has lost it. The lost group began at the time `lost.sinceMs`, after the
+ * offsets in `lost.start`. If the failover also lost events, newer events may have reused offsets up to `lost.start`.
+ * So the group starts early enough to include every event that was appended since `lost.sinceMs`.
  */
 export function rejoin<Tx>(log: Log<Tx>, lost: Group): Promise<Group> {
   return create(log, lost.name, async (snapshot) => {
@@ -140,7 +143,7 @@ export function setPaused<Tx>(log: Log<Tx>, name: string, isPaused: boolean): Pr
   });
 }
 
-/** Lets the stopped and retrying partitions try again now. Returns their number. */
+/** Makes the stopped and retrying partitions retry immediately. Returns the number of partitions affected. */
 export async function redrive<Tx>(log: Log<Tx>, name: string, options: StreamBlockOptions): Promise<number> {
   const isChosen = await chooser(log, options);
   return changeCursors(log, name, (cursor, snapshot) => {
@@ -151,9 +154,9 @@ export async function redrive<Tx>(log: Log<Tx>, name: string, options: StreamBlo
 }
 
 /**
- * Moves each stopped partition past its failed event, which becomes a dead letter, or past the events that retention
- * has deleted. Returns the number of partitions moved. An event that is still being retried may yet succeed, so it is
- * skipped only if `options.position` names it.
+ * Unblocks a group's partitions, and returns how many it has moved forward. A stopped partition skips its failed event,
+ * which becomes a dead letter. A partition whose unread events were deleted by retention skips those events. An event
+ * that is still being retried may yet succeed, so it is skipped only if `options.position` names it.
  */
 export async function skip<Tx>(log: Log<Tx>, name: string, options: StreamBlockOptions): Promise<number> {
   const isChosen = await chooser(log, options);
@@ -196,9 +199,9 @@ async function chooser<Tx>(
     const { slot, value } = cursor;
     if ((partition ?? slot) !== slot) return false;
     if (position === undefined) return true;
-    // If retention has deleted a partition's next event, that event's position is unknown. The partition's status then
-    // reports the cursor's offset in place of a position. A caller takes `position` from that status, so compare it
-    // with the next offset.
+    // A caller computes `position` by adding 1 to the position in the partition's status. If retention has deleted the
+    // partition's next event, the status reports the cursor's offset there, because the real position is unknown. In
+    // that case, compare `position` with the offset plus 1.
     if (snapshot.isBehind(cursor)) return partition !== undefined && position === value.offset + 1;
     return event?.partition === slot && event.offset === value.offset + 1;
   };
@@ -256,8 +259,9 @@ async function placed<Tx>(
 ): Promise<{ group: Group; position: number }> {
   const { env } = log.context;
   const position = await positionOf(log, snapshot, to);
-  // The caller's clock decides whether `to` is in the future. If the store's clock decided and were behind, a seek to
-  // `new Date()` would skip the next events.
+  // If `to` is a future time, the group skips the events that are appended before it (`notBeforeMs`). The caller's
+  // clock decides whether `to` is in the future, because the store's clock may be behind. By the store's clock,
+  // `new Date()` could count as future, and the group would skip the next events.
   const notBeforeMs = typeof to === 'object' && to.getTime() > Math.ceil(env.clock.wall()) ? to.getTime() : undefined;
   const start = await offsetsAt(log, snapshot, position);
   return { group: { name, epoch: randomId(env), start, sinceMs: snapshot.state.nowMs, notBeforeMs }, position };

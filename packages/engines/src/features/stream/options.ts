@@ -24,30 +24,38 @@ import { checkSchema, type QueueSchema } from '../queue-jobs/schema.ts';
  */
 export interface StreamOptions<In = unknown, E = In> {
   /**
-   * The number of partitions, up to 256, which limits how many events of a group are handled at once. It is fixed when
-   * the stream is first used, and another value is then refused with `mismatch`. Default: the stream's, or 16.
+   * The number of partitions, up to 256. It limits how many events of a group are handled concurrently. The number is
+   * fixed when the stream is first used, and another value is then refused with `mismatch`. Default: the stream's
+   * stored value, or 16 for a new stream.
    */
   readonly partitions?: number | undefined;
   /**
    * Events that every group has passed are deleted after this many milliseconds. At least a minute, or `Infinity`. The
    * value is stored with the stream. Default: the stream's stored value, or `Infinity` for a new stream.
    *
-   * Every process that appends to or consumes any stream deletes the expired events of all streams in the background.
-   * It can take an hour to learn of a stream that only another process has used. A process with a single PostgreSQL or
-   * MySQL connection does this only after its own appends and batches. A stream whose events have all expired keeps its
-   * name and position until `delete()`.
+   * Every process that appends to or consumes any stream deletes the expired events of all streams in the background. A
+   * process can take an hour to discover a stream that only another process has used. A process with a single
+   * PostgreSQL or MySQL connection deletes events only after its own appends and batches. A stream whose events have
+   * all expired keeps its name and position until `delete()`.
    */
   readonly keepMs?: number | undefined;
-  /** A hard limit: older events are deleted even if a group has not read them. Stored like `keepMs`. Default none. */
+  /**
+   * Events are deleted after this many milliseconds, even if a group has not read them. The value is stored with the
+   * stream, like `keepMs`. Default: the stream's stored value, or no limit for a new stream.
+   */
   readonly keepMaxMs?: number | undefined;
   /**
-   * Numbers the events of each key, and allows `expectedVersion`. The first append decides it for the stream. Such a
-   * stream keeps all its events, so it refuses `keepMs` and `keepMaxMs`. Default: the stream's, or false.
+   * Whether to number the events of each key, which allows `expectedVersion`. The first append fixes this setting for
+   * the stream. A versioned stream keeps all its events, so it refuses `keepMs` and `keepMaxMs`. Default: the stream's
+   * stored value, or false for a new stream.
    */
   readonly versioned?: boolean | undefined;
   /** Any Standard Schema. `append()` refuses a body that does not match, and readers get the schema's output. */
   readonly schema?: QueueSchema<In, E> | undefined;
-  /** The timeout of each request, in milliseconds. `append()` gets it for every 1,000 events. Default 5,000. */
+  /**
+   * The timeout of each request, in milliseconds. For `append()`, the timeout is this long per 1,000 events. Default
+   * 5,000.
+   */
   readonly timeoutMs?: number | undefined;
 }
 
@@ -74,7 +82,7 @@ export interface StreamReadOptions {
   readonly after?: number | { readonly position: number; readonly id: string } | undefined;
   /** Reads only the events of this key. It uses an index, so the events of other keys do not slow it down. */
   readonly key?: string;
-  /** Waits for new events instead of ending. It survives outages. Default false. */
+  /** Whether to wait for new events instead of ending. The iteration then also survives outages. Default false. */
   readonly follow?: boolean | undefined;
   /** Ends the iteration, without an error. */
   readonly signal?: AbortSignal | undefined;
@@ -94,21 +102,21 @@ export type StreamStart = 'earliest' | 'latest' | number | Date;
 /** Options of {@link Stream.consume} and {@link Stream.consumeBatches}. */
 export interface StreamConsumeOptions extends StopOptions {
   /**
-   * Where the group starts if it does not exist yet. As with `seek()`, a start is refused if retention has deleted
-   * events from there on. Default: the first event that is left.
+   * Where the group starts if it does not exist yet. As with `seek()`, a starting point is refused if retention has
+   * deleted events from there on. Default: the first event that is left.
    *
-   * A consumer whose start was refused handles nothing, and is listed as a problem. With `latest`, the group starts
-   * when its consumer first reaches the backend. This instance's appends wait until then, unless they are in a
-   * transaction. To include all events that are appended meanwhile, pass `new Date()`.
+   * A consumer whose starting point was refused handles no events, and is listed as a problem. With `latest`, the group
+   * starts when its consumer first reaches the backend. Appends through this `Stream` object wait until then, unless
+   * they are in a transaction. To include all events that are appended meanwhile, pass `new Date()`.
    */
   readonly from?: StreamStart | undefined;
-  /** How many partitions this consumer handles at once. Default 10, or 1 for `consumeBatches()`. */
+  /** How many partitions this consumer handles concurrently. Default 10, or 1 for `consumeBatches()`. */
   readonly concurrentMax?: number | undefined;
   /**
    * The most events that are read and acknowledged together, up to 1,000. Default 100.
    *
-   * A batch also ends at about 1 MiB. Under a steady load, a partition without a full batch collects events for up to
-   * 20 ms.
+   * A batch also ends at about 1 MiB. Under a steady load, the consumer waits up to 20 ms for more events if a
+   * partition has less than a full batch.
    */
   readonly sizeMax?: number | undefined;
   /** The number of failed attempts after which `whenPoisoned` applies. Default 20, which takes about an hour. */
@@ -135,9 +143,9 @@ export interface StreamConsumeOptions extends StopOptions {
 export interface StreamGroupOwner {
   /** Whether it is a workflow or a queue. */
   readonly kind: 'workflow' | 'queue';
-  /** Its name. */
+  /** The name of the workflow or queue. */
   readonly name: string;
-  /** A `trigger` comes from `on()`. A group with `waits` wakes the runs that are in `wf.waitFor()`. */
+  /** `trigger` if `on()` has created the group. `waits` if the group wakes the runs that are in `wf.waitFor()`. */
   readonly role: 'trigger' | 'waits';
 }
 
@@ -145,8 +153,8 @@ export interface StreamGroupOwner {
 export interface OwnedStart {
   readonly owner: StreamGroupOwner;
   /**
-   * Where a new group starts. It may be undefined only if the stream had no events when the trigger was declared.
-   * Otherwise creating the group fails. `declaredAt` is the time of that declaration, on the monotonic clock.
+   * Where a new group starts. It may be undefined only if the stream had no events at `declaredAt`. Otherwise creating
+   * the group fails. `declaredAt` is when the application declared the trigger, on the monotonic clock.
    */
   readonly from: StreamStart | undefined;
   readonly declaredAt: number;
@@ -209,7 +217,10 @@ export function checkBlockOptions(options: StreamBlockOptions): StreamBlockOptio
 export interface ConsumeSettings {
   /** Whether the handler gets several events at once. */
   readonly isBatched: boolean;
-  /** Whether the handler is Quorate's own, for `wf.waitFor()`. It needs only keys, so bodies are not decoded. */
+  /**
+   * Whether the handler is Quorate's own, for `wf.waitFor()`. That handler needs only the events' keys, so their bodies
+   * are not decoded.
+   */
   readonly isInternal: boolean;
   /**
    * Whether the `Coordinator` option `around` wraps the handler. It is false for the built-in handlers of triggers and

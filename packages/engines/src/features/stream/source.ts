@@ -1,4 +1,4 @@
-/** What triggers and `wf.waitFor()` use of a stream. */
+/** The interface through which triggers and `wf.waitFor()` use a stream. */
 import type { QueueSchema } from '../queue-jobs/schema.ts';
 import type { StreamConsumer } from './consuming/stream-consumer.ts';
 import type { StreamBatchHandler } from './events.ts';

@@ -47,7 +47,7 @@ export interface StreamPartitionStatus extends StreamProgress {
    * - `behind`: `keepMaxMs` has deleted the next event.
    */
   readonly state: 'idle' | 'running' | 'retrying' | 'stopped' | 'behind';
-  /** The failed attempts of the next event. */
+  /** The number of failed attempts to handle the next event. */
   readonly failures: number;
 }
 
@@ -61,11 +61,14 @@ export interface StreamBlockedPartition extends StreamPartitionStatus {
 export interface StreamGroupStatus extends StreamProgress {
   /** The name of the group. */
   readonly name: string;
-  /** The number of partitions that are `stopped` or `behind`. They wait for an operator. */
+  /**
+   * The number of partitions that are `stopped` or `behind`. They deliver no events until you intervene, for example
+   * with `skip()`.
+   */
   readonly stopped: number;
   /** Whether `pause()` has paused it. */
   readonly paused: boolean;
-  /** Set if it serves a trigger, or the runs that wait for events. */
+  /** The workflow or queue that the group works for. Set if the group belongs to a trigger or to `wf.waitFor()`. */
   readonly owner?: StreamGroupOwner;
   /** Every partition, in order. */
   readonly partitions: readonly StreamPartitionStatus[];
@@ -101,7 +104,10 @@ export async function listStreams<Tx>(
   return statuses.filter((status) => status !== undefined);
 }
 
-/** Returns the status of each named stream, or undefined if it does not exist. The streams share their requests. */
+/**
+ * Returns the status of each named stream, or undefined for a stream that does not exist. The reads for several streams
+ * are batched into one request where the store supports that.
+ */
 export async function statusesOf<Tx>(
   context: Context<Tx>,
   names: readonly string[],
@@ -118,7 +124,7 @@ export async function statusesOf<Tx>(
 
 const setsOf = (group: string): string[] => [cursorsOf(group), renewalsOf(group)];
 
-/** Returns undefined if the stream does not exist. */
+/** Returns the status of a stream and its groups, or undefined if the stream does not exist. */
 export async function statusOf<Tx>(log: Log<Tx>): Promise<StreamStatus | undefined> {
   const first = await log.inspect();
   const sets = first.header.value.groups.flatMap(({ name }) => setsOf(name));
@@ -212,7 +218,8 @@ function partitionStatus<Tx>(
   return {
     partition,
     state: isBehind ? 'behind' : stateOf(value, nowMs),
-    // If the next event was deleted, its position is unknown. The offset is used instead, as a lower bound.
+    // If the next event was deleted, its position is unknown. Report the cursor's offset instead. That is a lower
+    // bound, because an event's offset in its partition never exceeds its position in the stream.
     position: lag === 0 ? head : next === undefined || isBehind ? value.offset : next.position - 1,
     lag,
     lagMs: Math.max(0, nowMs - (next?.timeMs ?? nowMs)),

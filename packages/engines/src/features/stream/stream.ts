@@ -65,8 +65,10 @@ const APPEND = new Operation('stream.append');
 
 /**
  * A partitioned log of events with consumer groups. Every group receives every committed event, in order for each key.
- * `E` is the type of the bodies. `In` is the type that `append()` accepts, which differs from `E` if a schema
- * transforms it. Create it with `shared.stream()`.
+ * Create a stream with `shared.stream()`.
+ *
+ * `E` is the type of the event bodies. `In` is the type of the bodies that `append()` accepts. The two differ if a
+ * schema transforms the bodies.
  */
 export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
   /** The name of the stream. */
@@ -105,8 +107,8 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
   /**
    * Appends up to 10,000 events in order, either all or none. They get their positions after the commit.
    *
-   * Its own retries store the events at most once. To repeat a call whose outcome is `unknown`, give the events an
-   * `id`.
+   * Quorate's automatic retries never store an event twice. If the call fails with the outcome `unknown`, you can
+   * repeat it safely only if each event has an `id`.
    *
    * @example
    * await orders.append([{ key: order.id, body: { type: 'paid' } }], { tx });
@@ -204,9 +206,10 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
 
   /**
    * Starts a consumer of a group in this process. The consumers of a group share its partitions, and handle each event
-   * at least once. It runs until `stop()` or `shared.close()`, and survives outages.
+   * at least once. The consumer runs until `stop()` or `shared.close()`, and survives outages.
    *
-   * With tracing, a handler continues the trace that appended its event, and a batch that of its first event.
+   * With tracing, the handler continues the trace in which its event was appended. The handler of a batch continues the
+   * trace of the batch's first event.
    *
    * @example
    * orders.consume('mail', (event) => sendMail(event.body));
@@ -270,12 +273,12 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
   }
 
   /**
-   * Iterates over the events, or those of one `key`, by position and without a group. It ends after those that were
-   * committed before the call, unless `follow` is set. It throws with the reason `trimmed` if retention has deleted the
-   * next event. If an event cannot be decoded, reading its `body` throws.
+   * Iterates over the events of the stream, or of one `key`, in order of position and without a consumer group. Unless
+   * `follow` is set, the iteration ends after the last event that was committed before the call. It throws with the
+   * reason `trimmed` if retention has deleted the next event. If an event cannot be decoded, reading its `body` throws.
    *
-   * A stream that does not exist has no events, and is not created. The live readers of one process share their
-   * requests.
+   * A stream that does not exist has no events, and is not created. Readers with `follow` in the same process share
+   * their requests to the backend.
    *
    * @example
    * for await (const event of orders.read({ after: lastSeen, follow: true })) show(event);
@@ -306,8 +309,8 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
   }
 
   /**
-   * Returns one page of events, from a position or a time and in either direction. It is for display: unlike `read()`,
-   * it passes over events that retention deletes between two pages.
+   * Returns one page of events, from a position or a time and in either direction. Use it to display events. If
+   * retention deletes events between two pages, `browse()` skips them, whereas `read()` would throw.
    *
    * @example
    * const { events, next } = await orders.browse({ key: 'ann', reverse: true, limit: 20 });
@@ -317,12 +320,15 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
   }
 
   /**
-   * Moves a group, and creates it if necessary. With a position, that event is the next one. Batches that are running
-   * can no longer commit once this has resolved, and end before the replay starts. Moving a group to `earliest` or a
-   * time is refused with the reason `trimmed` if retention has deleted events that it would have read.
+   * Moves a group to another place in the stream, and creates the group if necessary. If `to` is a position, the group
+   * next receives the event at that position. Once the call has resolved, batches that were already running can no
+   * longer commit. They end before the replay starts.
    *
-   * A group that is moved to a future time passes over all events before it. The caller's clock decides whether a time
-   * is in the future, and the backend's clock sets the `time` of events.
+   * If `to` is `earliest` or a time, and retention has deleted events that the group would have read, the call is
+   * refused with the reason `trimmed`.
+   *
+   * If `to` is a future time, the group skips all events before that time. The caller's clock decides whether a time is
+   * in the future, and the backend's clock sets the `time` of events.
    */
   async seek(group: string, to: StreamStart): Promise<StreamSeekResult> {
     return seek(this.#handle.log, checkShortName(group, 'group'), checkStart('the target of seek()', to));
@@ -339,8 +345,8 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
   }
 
   /**
-   * Returns the history of the stream, or of one `group`: throughput, lag, durations and errors. Default: the last
-   * hour.
+   * Returns statistics over time for the stream, or for one `group`: throughput, lag, durations and errors. By default
+   * they cover the last hour.
    */
   async stats(options: StreamStatsOptions = {}): Promise<Stats> {
     const { timeoutMs } = this.#handle.log.settings;
@@ -352,15 +358,18 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
     return blockedOf(this.#handle.log, checkShortName(group, 'group'));
   }
 
-  /** Retries the failed events of a group now, with a fresh count of attempts. Returns the number of partitions. */
+  /**
+   * Makes the stopped and retrying partitions of a group retry their failed events now, and resets their count of
+   * attempts. Returns the number of partitions that were redriven.
+   */
   async redrive(group: string, options: StreamBlockOptions = {}): Promise<number> {
     return redrive(this.#handle.log, checkShortName(group, 'group'), checkBlockOptions(options));
   }
 
   /**
-   * Continues the stopped partitions of a group: a failed event becomes a dead letter, and events that `keepMaxMs` has
-   * deleted are passed over. With `position`, it also skips an event that is still being retried. Returns the number of
-   * partitions.
+   * Lets the stopped partitions of a group continue. If a failed event has stopped a partition, that event becomes a
+   * dead letter. If `keepMaxMs` has deleted a partition's next events, they are skipped. With `position`, this also
+   * skips an event that is still being retried. Returns the number of partitions that were moved forward.
    */
   async skip(group: string, options: StreamBlockOptions = {}): Promise<number> {
     return skip(this.#handle.log, checkShortName(group, 'group'), checkBlockOptions(options));
@@ -379,8 +388,8 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
   }
 
   /**
-   * Deletes a group and its dead letters, so that retention no longer waits for it. Its consumers stop. Returns whether
-   * it existed.
+   * Deletes a group and its dead letters, and stops its consumers. Retention no longer keeps events for the group.
+   * Returns whether the group existed.
    */
   async removeGroup(group: string): Promise<boolean> {
     const existed = await removeGroup(this.#handle.log, checkShortName(group, 'group'));
@@ -393,7 +402,7 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
    * stream. If the call fails, some events may be left, so repeat it. Returns whether the stream existed.
    *
    * Stop the producers first. Events that are appended during the call can remain, and in a versioned stream the call
-   * then rejects. Live readers that have passed an event throw `mismatch`.
+   * then rejects. A `read()` with `follow` throws `mismatch`, unless it is still before the stream's first event.
    */
   async delete(): Promise<boolean> {
     const { log, upkeep } = this.#handle;

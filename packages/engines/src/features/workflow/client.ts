@@ -31,7 +31,8 @@ export class WorkflowClient<I = unknown, R = unknown, Tx = never, S = WorkflowSi
   }
 
   /**
-   * Starts a run, like {@link Workflow.start}. The worker that first claims it gives it the newest version.
+   * Starts a run, like {@link Workflow.start}. The run uses the version of the workflow that is newest when a worker
+   * first claims the run.
    *
    * @example
    * await shared.workflow(orders).start(order.id, order, { tx });
@@ -40,7 +41,10 @@ export class WorkflowClient<I = unknown, R = unknown, Tx = never, S = WorkflowSi
     return this.#declared.startVersion(ANY_VERSION, id, input, options);
   }
 
-  /** Starts a trigger in this process, like {@link Workflow.on}. Its runs get the newest version. */
+  /**
+   * Starts a trigger in this process, like {@link Workflow.on}. The runs that it starts use the newest version of the
+   * workflow.
+   */
   on<E>(
     stream: StreamReference<E>,
     decide: TriggerFunction<E, WorkflowTriggerAction<I, S>>,

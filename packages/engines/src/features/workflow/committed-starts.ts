@@ -13,9 +13,9 @@ import type { RelayedStart } from './storage/signal-relay.ts';
 import { startAnyVersion } from './versions/any-version.ts';
 
 /**
- * The SQL function `quorate_start_run()` stores a start request as a job in the workflow's signal queue. This is how
- * many of a run's jobs in that queue are searched for one. Few are enough, because only signals that were sent before
- * the run existed can be ahead of the request.
+ * The most jobs that are read to find a run's start request. The SQL function `quorate_start_run()` stores that request
+ * among the run's jobs in the workflow's signal queue. A few jobs are enough, because only signals that were sent
+ * before the run existed can be ahead of the request.
  */
 const REQUESTS_MAX = 16;
 
@@ -52,8 +52,8 @@ export async function committedRun(
 }
 
 /**
- * Adds the run `job` unless it exists. If the SQL function `quorate_start_run()` has already committed a request to
- * start a run with the same id, the run is created from that request instead.
+ * Adds `job`, the job of a new run, unless that run exists. If the SQL function `quorate_start_run()` has already
+ * committed a request to start a run with the same id, the run is created from that request instead.
  */
 export function startBehindSql(store: RunStore, job: NewQueueJob, tx: unknown, schema?: QueueSchema): Promise<Start[]> {
   const behind = store.port.hasIntake && { behind: { queue: store.signalQueue.name, key: job.id } };

@@ -10,7 +10,7 @@ import { summaryOf } from './run-info.ts';
 import type { Requested } from './storage/format.ts';
 import type { RunStore } from './storage/run-store.ts';
 
-/** Starts a run on behalf of a schedule or of SQL. */
+/** Starts a run that a schedule or a call of a SQL function has requested. */
 export type StartRun = (
   id: string,
   input: unknown,
@@ -23,7 +23,8 @@ export const scheduleTargetOf = (store: RunStore, start: StartRun, reading: Read
   subject: `workflow ${store.workflow}`,
   unfinished: ['waiting', 'delayed', 'running', 'dead'],
   failureOf: (job) => summaryOf(store.context.values, store.workflow, job).error,
-  // An earlier attempt may have started this run with an older input of the schedule, so ignore a mismatch.
+  // The schedule's input may have changed since an earlier attempt started this run. `whenUsed: 'ignore'` prevents a
+  // `mismatch` error in that case.
   start: (id, input, options) => start(id, store.context.values[reading](input), { ...options, whenUsed: 'ignore' }),
 });
 

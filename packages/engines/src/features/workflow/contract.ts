@@ -26,14 +26,15 @@ export interface WorkflowSchemas {
 }
 
 /**
- * The name and the schemas of a workflow, from {@link defineWorkflow}. `In` and `I` are the types of the input before
- * and after its schema, `Returned` and `R` those of the result, and `S` describes its signals, requests and output.
+ * The name and the schemas of a workflow, from {@link defineWorkflow}. `In` is the type of the input that a caller
+ * passes, and `I` is its type after schema validation. `Returned` is the type of the result that the function returns,
+ * and `R` is its type after validation. `S` describes the workflow's signals, requests and output.
  */
 export interface WorkflowContract<In = unknown, R = unknown, S = WorkflowSignals, I = In, Returned = R>
   extends WorkflowSchemas {
   /** The name of the workflow. */
   readonly name: string;
-  /** Exists only for the compiler. */
+  /** Carries the contract's types, so that TypeScript can infer them. It does not exist at run time. */
   readonly '~types': {
     readonly passed: In;
     readonly input: I;
@@ -70,7 +71,7 @@ const IS_CONTRACT = Symbol.for('quorate.workflow-contract');
 
 /**
  * Defines the contract of a workflow. A process that has only the contract can start, signal and inspect runs, with
- * types and validation. It does no I/O, and needs no coordinator.
+ * types and validation. `defineWorkflow` itself does no I/O, and needs no coordinator.
  *
  * @example
  * export const orders = defineWorkflow('orders', { schema: Order, signals: { payment: Payment } });

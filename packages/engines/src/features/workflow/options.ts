@@ -50,7 +50,7 @@ export interface WorkflowOptions<Tx = never, S = WorkflowSignals, In = unknown, 
   readonly entriesMax?: number | undefined;
   /** Like `entriesMax`, but limits the total size of the entries and signals as JSON. Default 32 MiB. */
   readonly sizeMaxBytes?: number | undefined;
-  /** Spreads the runs over the nodes of a Redis Cluster, like the option of a queue. */
+  /** The number of shards, which spread the runs over the nodes of a Redis Cluster. See a queue's option `shards`. */
   readonly shards?: number | undefined;
   /** How much output a run keeps, in bytes. Beyond that, the oldest is dropped. At least 1,024. Default 16 MiB. */
   readonly outputMaxBytes?: number | undefined;
@@ -58,7 +58,7 @@ export interface WorkflowOptions<Tx = never, S = WorkflowSignals, In = unknown, 
   readonly timeoutMs?: number | undefined;
 }
 
-/** Options of `shared.workflow()` for a contract without a function. */
+/** Options of `shared.workflow(contract)`, which returns a client and takes no workflow function. */
 export type WorkflowClientOptions = Pick<WorkflowOptions, 'shards' | 'timeoutMs'>;
 
 /** Options of {@link Workflow.start}. With a `key`, runs are ordered or limited like the jobs of a queue. */
@@ -67,14 +67,17 @@ export interface WorkflowStartOptions<Tx = never> extends JobOptionsFor<'start'>
   readonly tags?: readonly string[] | undefined;
   /** Cancels the run if it has not finished this many milliseconds after it was due. Unlimited by default. */
   readonly deadlineMs?: number | undefined;
-  /** An open transaction of the application. The run starts only if it commits. */
+  /** An open transaction of the application. The run starts only if the transaction commits. */
   readonly tx?: Tx | undefined;
 }
 
 /** Options of {@link WorkflowRuns.signal}. */
 export interface WorkflowSignalOptions<Tx = never, IfRunning extends boolean = boolean, I = unknown>
   extends WhenUsedOptions {
-  /** A run receives only the first signal of a name with this key. A repeat with another value is refused. */
+  /**
+   * Deduplicates signals. Of the signals with the same name and `dedupeKey`, a run receives only the first. A repeat
+   * with a different value is refused.
+   */
   readonly dedupeKey?: string | undefined;
   /**
    * Drops the signal if the run does not exist or its function has ended. The call then resolves with false, and
@@ -87,14 +90,15 @@ export interface WorkflowSignalOptions<Tx = never, IfRunning extends boolean = b
    * option, a new run is started for them.
    */
   readonly startWith?: (unknown extends I ? I : undefined extends I ? Exclude<I, void> | null : I) | undefined;
-  /** An open transaction of the application. A worker delivers the signal after it has committed. */
+  /** An open transaction of the application. A worker delivers the signal after the transaction has committed. */
   readonly tx?: Tx | undefined;
 }
 
 /** Options of {@link WorkflowRuns.request}. */
 export interface WorkflowRequestOptions extends QueueResultOptions, WhenUsedOptions {
   /**
-   * A run receives only the first request of a name with this key. For seven days, repeats get the first one's reply.
+   * Deduplicates requests. Of the requests with the same name and `dedupeKey`, a run receives only the first. For seven
+   * days, repeats get the first request's reply.
    */
   readonly dedupeKey?: string | undefined;
 }
@@ -106,7 +110,7 @@ export interface WorkflowRedriveOptions {
    * several times, add the occurrence, as in `name#2`.
    */
   readonly fromStep?: string | undefined;
-  /** Does nothing unless the run is in this state. */
+  /** If set, the run is redriven only if it is in this state. */
   readonly state?: WorkflowRunState | undefined;
   /**
    * Whether to keep or repeat the calls whose effects may have been undone, for example by a compensation. If the run

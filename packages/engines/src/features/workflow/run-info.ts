@@ -1,4 +1,4 @@
-/** The views of a run that the application gets. */
+/** The types and functions that describe a run to the application: its state, its summary and its timeline. */
 
 import {
   continuedJournal,
@@ -59,8 +59,8 @@ export interface WorkflowRunSummary<I = unknown, R = unknown> {
   /** The current state. */
   readonly state: WorkflowRunState;
   /**
-   * The version of the workflow function that executes the run. If a process without the workflow's code has started
-   * the run, it is 0 until a worker claims the run.
+   * The version of the workflow function that executes the run. If the run was started by a process without the
+   * workflow's code, the version is 0 until a worker claims the run.
    */
   readonly version: number;
   /** The input. */
@@ -77,7 +77,10 @@ export interface WorkflowRunSummary<I = unknown, R = unknown> {
   readonly startedAt: Date;
   /** When its `deadlineMs` ends. */
   readonly deadlineAt: Date | undefined;
-  /** How often the run has called `wf.restart()`. The input and the timeline are those since the last restart. */
+  /**
+   * The number of times that the run has called `wf.restart()`. The input and the timeline are those since the last
+   * restart.
+   */
   readonly restarts: number;
   /** When it finished or became stuck. */
   readonly finishedAt: Date | undefined;
@@ -120,7 +123,7 @@ export interface WorkflowStepInfo {
   readonly result: unknown;
   /** Its failed attempts, oldest first. */
   readonly failures: readonly { readonly at: Date; readonly error: ErrorDetails }[];
-  /** The run of a child. */
+  /** The child run that this call has started, if any. */
   readonly child: { readonly workflow: string; readonly id: string } | undefined;
   /** For a `waitFor`: the stream and key that it waits for, and the position of the event that it has received. */
   readonly event?: { readonly stream: string; readonly key: string; readonly position?: number };
@@ -140,7 +143,7 @@ export interface WorkflowRunInfo<I = unknown, R = unknown> extends WorkflowRunSu
     /** Why the run will never receive this signal. Set only for signals sent from the dashboard. */
     readonly error?: string;
   }[];
-  /** The times at which the run was redriven after it had failed or finished. */
+  /** The times at which the run was redriven. A redrive that only resumes a stuck run is not listed. */
   readonly redrivenAt: readonly Date[];
   /** When `cancel()` was called. */
   readonly cancelledAt: Date | undefined;
@@ -185,7 +188,7 @@ export function abridged<I, R>(
   valueMaxBytes: number,
 ): WorkflowRunSummary<I, R> {
   const exceeds = (text: string = ''): boolean => byteLength(text) > valueMaxBytes;
-  // The payload contains more than the input. If it exceeds the limit, the input itself must be measured.
+  // The payload (`job.data`) contains more than the input. So if the payload is too large, measure the input alone.
   const inputText = (): string | undefined => {
     const { input, $input } = JSON.parse(job.data) ?? {};
     return JSON.stringify($input ?? input);
@@ -243,7 +246,8 @@ export function timelineOf(
       supersede(steps, journal.slice(0, index + 1));
     }
     if (!('call' in entry)) {
-      // Format 1 has no `abandoned` entries, so open calls count as abandoned when the run is cancelled or fails.
+      // A journal in storage format 1 has no `abandoned` entries. So count the open calls as abandoned when the run is
+      // cancelled or fails.
       if (entry.kind === 'cancelled' || entry.kind === 'aborted') abandonOpen();
       continue;
     }
@@ -251,7 +255,8 @@ export function timelineOf(
     const step = steps.get(workflowCallKey(call)) ?? begun(call, atMs - (entry.tookMs ?? 0));
     if (!steps.has(workflowCallKey(call))) timeline.push(step);
     steps.set(workflowCallKey(call), step);
-    // Ignore entries after the outcome. A transaction's `running` entry can be stored after its outcome.
+    // Ignore the entries that follow a call's outcome. If a step stores its outcome in a transaction, its `running`
+    // entry can come after that outcome in the journal.
     if (step.finishedAt !== undefined) continue;
     step.dueAt = 'untilMs' in entry && entry.untilMs !== undefined ? new Date(entry.untilMs) : undefined;
     if ('error' in entry && entry.error !== undefined)

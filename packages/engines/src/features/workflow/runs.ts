@@ -61,9 +61,14 @@ import { READ_MAX_LENGTH, snapshotOf } from './storage/snapshot.ts';
 import { startAnyVersion } from './versions/any-version.ts';
 import { MissingVersions } from './versions/missing-versions.ts';
 
-/** After `result()` has timed out, it spends up to this long finding out why, for its error message. */
+/**
+ * The most time that `result()` spends after a timeout to find out why the run is unfinished, for the error message.
+ */
 const EXPLAIN_MAX_MS = 250;
-/** The longest id of a run. It exceeds the limit of `start()`, because a child's id contains its parent's id. */
+/**
+ * The maximum length of the id of an existing run. `start()` accepts only shorter ids, but a child's id contains its
+ * parent's id and so can be longer.
+ */
 const ID_MAX_LENGTH = 65_536;
 
 const pageLimitsOf = ({ limit = 100, valueMaxBytes }: QueueListOptions): { limit: number; valueMaxBytes: number } => ({
@@ -82,8 +87,8 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
   protected readonly store: RunStore;
   readonly #context: Context<unknown>;
   /**
-   * Whether stored values must be decoded. It is `inspect` without the workflow's function or contract, because such a
-   * process may lack the codec. A value that cannot be decoded then causes no error.
+   * What happens if a stored value cannot be decoded: `decode` throws, and `inspect` returns the encoded value. A
+   * process that has neither the workflow's function nor its contract uses `inspect`, because it may lack the codec.
    */
   readonly #reading: Reading;
   readonly #signals: Definition['signals'];
@@ -108,7 +113,9 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
     this.#sender = new SignalSender(this.store, definition);
   }
 
-  /** The stored schedules that start runs of this workflow. Its workers serve them. */
+  /**
+   * The stored schedules that start runs of this workflow. The workflow's workers start those runs when they are due.
+   */
   get schedules(): Schedules<I, Tx> {
     const { store } = this;
     const target = scheduleTargetOf(store, (...run) => startAnyVersion(store, ...run), 'inspect');
@@ -156,9 +163,9 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
   /**
    * Sends a value to a run like `signal()`, and resolves with the reply of its `wf.request(name)`.
    *
-   * Rejects with `refused` and the reason `request-rejected` if the run rejects it, `run-finished` if the run ends
-   * without a reply, `request-unanswered` if it restarts instead, and `run-stuck`. Rejects with `timed-out` after
-   * `waitMaxMs`. The request then stays with the run.
+   * Rejects with `refused` and the reason `request-rejected` if the run rejects the request, `run-finished` if the run
+   * ends without a reply, `request-unanswered` if it restarts without one, and `run-stuck` if it is stuck. Rejects with
+   * `timed-out` after `waitMaxMs`. The run can still receive the request after that timeout.
    *
    * @example
    * const answer = await chats.request<string>('chat-7', 'ask', 'Where is my order?', { dedupeKey: message.id });
@@ -289,15 +296,18 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
     const { limit, valueMaxBytes } = pageLimitsOf(options);
     const { port, queue } = this.store;
     const cursor = options.cursor === undefined ? undefined : checkName(options.cursor, 'cursor');
-    // `valueMaxBytes` is not passed to the store, because it would leave out the payload, which has the run's id.
+    // Do not pass `valueMaxBytes` to the store. The store would omit large payloads, and the run's id is in the
+    // payload.
     const { jobs, next } = await this.store.call(() => port.list(queue, JOB_STATES[state], limit, cursor));
     return { runs: await this.#summariesOf(jobs, valueMaxBytes), next };
   }
 
   /**
-   * Lists the runs that match a filter, by default newest start first. Pass `next` or `previous` as the `cursor` of
-   * another page. Paging skips no run that matches throughout. It repeats one only with `orderBy: 'finished'`, if the
-   * run is redriven and finishes again.
+   * Lists the runs that match a filter. By default, the most recently started run comes first. To get another page,
+   * pass `next` or `previous` as `cursor`.
+   *
+   * A run that keeps matching while you read the pages is never skipped. A run can appear twice only with
+   * `orderBy: 'finished'`, if it is redriven and finishes again.
    *
    * @example
    * const { runs, next } = await chats.find({ tag: 'tenant:acme', state: 'failed', finishedSince });
@@ -347,8 +357,9 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
   }
 
   /**
-   * Cancels the unfinished runs that match a filter, which must have a condition. Returns their number. It does not
-   * wait for stuck runs or for compensations. It begins with the newest, and leaves out runs that start later.
+   * Cancels the unfinished runs that match a filter, newest first, and returns their number. The filter must not be
+   * empty. Runs that start during the call are not cancelled. The call does not wait for stuck runs or for
+   * compensations.
    */
   cancelAll(filter: WorkflowRunFilter): Promise<number> {
     const store = new BulkRunStore(this.store);
@@ -362,7 +373,8 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
 
   /**
    * Stops a run and its descendants without compensation. It needs no worker, and works for stuck runs. Returns false
-   * if the run has finished or does not exist. If it rejects, call it again.
+   * if the run has finished or does not exist. A call that rejects may have stopped only some of the runs, so call
+   * `terminate()` again.
    */
   async terminate(id: string): Promise<boolean> {
     this.jobId(id);
@@ -371,12 +383,12 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
   }
 
   /**
-   * Lets a stuck run continue from where it stopped. A failed run continues from its failed call, or from the first
-   * call that was compensated. With `fromStep`, it rewinds any finished or stuck run. Returns false for a run in
-   * another state.
+   * Lets a stuck or failed run continue. A stuck run continues from where it stopped. A failed run continues from its
+   * failed call, or from the first call that was compensated. With `fromStep`, any finished or stuck run is rewound to
+   * that step. Returns false for a run in another state.
    *
-   * Rejects with `refused` and the reason `redrive-undecided` if it would keep calls whose effects may have been
-   * undone. Then pass `afterUndone` or `fromStep`.
+   * Rejects with `refused` and the reason `redrive-undecided` if the redrive would reuse the results of calls whose
+   * effects may have been undone. Then pass `afterUndone` or `fromStep`.
    */
   async redrive(id: string, options: WorkflowRedriveOptions = {}): Promise<boolean> {
     const proposal = await proposalFor(this.store, this.jobId(id), options);
@@ -384,22 +396,25 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
     return proposal !== undefined && applyProposal(this.store, proposal);
   }
 
-  /** Returns what `redrive()` would do, and changes nothing. Returns undefined where that would return false. */
+  /** Returns what `redrive()` would do, and changes nothing. Returns undefined if `redrive()` would return false. */
   async redrivePlan(id: string, options: WorkflowRedriveOptions = {}): Promise<WorkflowRedrivePlan | undefined> {
     return (await proposalFor(this.store, this.jobId(id), options))?.plan;
   }
 
   /**
-   * Lets the stuck runs that match a filter continue, or with `state: 'failed'` the failed ones. Returns their number.
-   * It begins with the oldest, and skips and reports the runs that `redrive()` would refuse.
+   * Redrives the stuck runs that match a filter, oldest first, and returns their number. With `state: 'failed'`, it
+   * redrives the failed runs instead. A run that `redrive()` would refuse is skipped, and reported to `onSkipped` or as
+   * a warning.
    */
   redriveAll(filter: WorkflowRunFilter = {}, options: WorkflowRedriveAllOptions = {}): Promise<number> {
     return redriveRuns(new BulkRunStore(this.store), filter, options);
   }
 
   /**
-   * Erases a finished run with its descendants, and frees its id. Returns false if it does not exist. Rejects with
-   * `refused` and the reason `run-unfinished` if one of these runs has not finished. If it rejects, call it again.
+   * Erases a finished run with its descendants, and frees its id. Returns false if the run does not exist.
+   *
+   * Rejects with `refused` and the reason `run-unfinished` if the run or a descendant has not finished. A call that
+   * rejects may have erased only some of the runs, so fix the cause and call `delete()` again.
    */
   async delete(id: string): Promise<boolean> {
     const job = await this.#job(id);

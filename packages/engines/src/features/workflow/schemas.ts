@@ -71,8 +71,9 @@ export type WorkflowNameFor<S, T, Reply = unknown> = {
 }[keyof S & string];
 
 /**
- * The arguments of `request()` after the id. With an explicit type argument, TypeScript no longer infers the name's
- * type. So this is a union of argument lists, each of which ties one name to the type of its value.
+ * The arguments of `request()` after the id, as a union with one argument list for each request name. The union ties
+ * each name to the type of its value. A type parameter for the name would not work, because TypeScript does not infer
+ * it once the caller passes an explicit type argument.
  */
 export type WorkflowRequestArguments<S, Reply, Options> = {
   [Name in keyof S & string]: IfAgrees<

@@ -23,15 +23,15 @@ export interface WorkflowAttempt {
   readonly key: string;
   /** The number of this attempt, from 1. An attempt that a crash, a shutdown or an outage has ended does not count. */
   readonly attempt: number;
-  /** Aborts when the step is cancelled, on shutdown, after `runMaxMs`, and when the worker has lost the run. */
+  /** Aborts when the step is cancelled, the worker shuts down, `runMaxMs` passes, or the worker loses the run. */
   readonly signal: AbortSignal;
 }
 
 /** What the callback of {@link WorkflowScope.step} receives. */
 export interface WorkflowStepAttempt<Chunk = unknown> extends WorkflowAttempt {
   /**
-   * Appends a value of up to 512 KiB to the run's output, which `workflow.output()` reads. It is stored in the
-   * background, and before the step's result. After the attempt has ended, a call has no effect.
+   * Appends a value of up to 512 KiB to the run's output, which `workflow.output()` reads. The value is stored in the
+   * background, but always before the step's result. After the attempt has ended, `emit()` has no effect.
    */
   readonly emit: { emit(value: Chunk): void }['emit'];
 }
@@ -44,9 +44,9 @@ export interface WorkflowUndo<T = unknown> extends WorkflowAttempt {
   readonly result: T | undefined;
 }
 
-/** How a step is retried. Set them for one step, or as defaults for a whole workflow. */
+/** Options for the retries and the time limit of a step. Set them for one step, or as defaults for a workflow. */
 export interface WorkflowAttemptOptions {
-  /** The number of failed attempts before the step throws. Default 3. A compensation always has 20. */
+  /** The number of failed attempts before the step throws. Default 3. For a compensation, the limit is always 20. */
   readonly attemptsMax?: number | undefined;
   /**
    * Returns the delay in milliseconds after the nth failure, counted from 1. By default it starts at about a second and
@@ -69,7 +69,7 @@ export interface WorkflowReference<I = unknown, R = unknown> {
   result(id: string): Promise<R>;
 }
 
-/** The options of every call. */
+/** Options that every call accepts, such as `wf.step()` or `wf.sleep()`. */
 export interface WorkflowCallOptions {
   /**
    * Lets the call run even if the run was cancelled, its function has ended, or its branch has lost a race. Set it on
@@ -84,11 +84,11 @@ export interface WorkflowCallOptions {
  * callback is still running, so stop when `signal` aborts.
  */
 export interface WorkflowLimitOptions {
-  /** A rate limiter from `shared.limit()`. Each attempt consumes 1. */
+  /** A rate limiter from `shared.limit()`. Each attempt of the step has a cost of 1. */
   readonly rateLimit?: RateLimiter | undefined;
   /**
-   * Steps with the same key share one `concurrentMax`, across all workflows. By default, the steps with the same name
-   * in the same workflow share it.
+   * Steps with the same key share one `concurrentMax`, across all workflows. Without a key, the limit is shared by the
+   * steps with the same name in the same workflow.
    */
   readonly concurrencyKey?: string | undefined;
   /**
@@ -111,7 +111,7 @@ export interface WorkflowTransactionOptions<Tx = never, T = unknown>
   extends WorkflowCallOptions,
     WorkflowAttemptOptions,
     WorkflowLimitOptions {
-  /** Undoes a committed transaction if the run fails or is cancelled. It also takes effect exactly once. */
+  /** Undoes the committed transaction if the run fails or is cancelled. Its writes in `tx` happen exactly once. */
   readonly compensate?: ((tx: Tx, undo: WorkflowUndo<T> & { readonly result: T }) => unknown) | undefined;
 }
 
@@ -131,7 +131,7 @@ export interface WorkflowReceiveOptions extends WorkflowCallOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-/** Options of {@link WorkflowScope.waitFor}. `E` is the type of the bodies. */
+/** Options of {@link WorkflowScope.waitFor}. `E` is the type of an event's `body`. */
 export interface WorkflowWaitOptions<E = unknown> extends WorkflowCallOptions {
   /** The key of the event. */
   readonly key: string;
@@ -153,19 +153,22 @@ export interface WorkflowRequest<T = unknown, Reply = unknown> {
 
 /**
  * The first argument of a workflow function. The function runs again from the top whenever its run resumes, and these
- * methods then return what they returned before. It must therefore await nothing else, and must read changing
- * data only inside steps. A name may be used more than once, for example in a loop. `S` describes the workflow's
- * signals, requests and output, and `In` is the type of its input.
+ * methods then return what they returned before. The function must therefore await only these methods, and must read
+ * changing data only inside steps. Several calls may use the same name, for example in a loop. `S` describes the
+ * workflow's signals, requests and output, and `In` is the type of its input.
  *
- * Results and errors are stored copies, also the first time. An error keeps its `name`, `message`, `stack`, `cause` and
- * plain fields, but not its class.
+ * A call returns or throws a stored copy of its result or error, even when it runs for the first time. An error keeps
+ * its `name`, `message`, `stack`, `cause` and plain fields, but not its class.
  */
 export interface WorkflowScope<Tx = never, S = WorkflowSignals, In = unknown> {
   /** Exists only for the compiler. It lets you pass a `wf` with typed signals to a function that accepts any `wf`. */
   readonly '~names'?: { readonly [Name in keyof S]-?: unknown };
   /** The id of the run. */
   readonly id: string;
-  /** Runs `work` at least once, and records its result. If it throws, it is retried unless `retryable` is false. */
+  /**
+   * Runs `work` at least once, and records its result. If `work` throws, it is retried, unless the error has
+   * `retryable: false`.
+   */
   step<T>(
     name: string,
     work: (attempt: WorkflowStepAttempt<WorkflowChunkInput<S>>) => T | PromiseLike<T>,
@@ -187,12 +190,12 @@ export interface WorkflowScope<Tx = never, S = WorkflowSignals, In = unknown> {
   progress(value: unknown): void;
   /** Waits for `ms` milliseconds. The run uses no worker meanwhile. */
   sleep(name: string, ms: number, options?: WorkflowCallOptions): Promise<void>;
-  /** Waits until a time, which is a `Date` or milliseconds since the Unix epoch. It may have passed. */
+  /** Waits until `time`, a `Date` or milliseconds since the Unix epoch. A time in the past is allowed. */
   sleepUntil(name: string, time: Date | number, options?: WorkflowCallOptions): Promise<void>;
   /**
-   * Returns the time in milliseconds since the Unix epoch, on the backend's clock. It is the time at which the latest
-   * call ended, or before any call the time at which the function began. So it is the same in every replay. Inside a
-   * step, it is the current time.
+   * Returns the time at which the run's latest call ended, so the result is the same in every replay. Before any call
+   * has ended, it returns the time at which the function began. Inside a step, it returns the current time. The time is
+   * in milliseconds since the Unix epoch, on the backend's clock.
    */
   now(): number;
   /**
@@ -216,7 +219,8 @@ export interface WorkflowScope<Tx = never, S = WorkflowSignals, In = unknown> {
   /**
    * Restarts the run from the top, with the newest version and an empty journal. The function must return the result of
    * this call. The run keeps its id and the signals that it has not received. The earlier calls can no longer be
-   * compensated. The signals are copied, so if hundreds may be waiting, handle several before each restart.
+   * compensated. Each restart copies all unreceived signals. If hundreds of them may be waiting, receive several before
+   * each restart.
    *
    * @example
    * return wf.restart({ month: month + 1 });
@@ -262,9 +266,9 @@ export interface WorkflowScope<Tx = never, S = WorkflowSignals, In = unknown> {
     options: WorkflowWaitOptions<E>,
   ): Promise<StreamEvent<StoredValue<E>> | undefined>;
   /**
-   * Starts a run of `workflow`, and returns its result or throws its error. That workflow needs a worker of its own.
-   * The run's id is `<parent workflow>/<parent id>/<name>`, with `~2` for the second call with that name. If its
-   * `deadlineMs` ends, the call throws an `AbortError`.
+   * Starts a child run of `workflow`, and returns the child's result or throws its error. `workflow` needs a worker of
+   * its own. The child's id is `<parent workflow>/<parent id>/<name>`. The second call with the same name appends `~2`.
+   * If the child exceeds `options.deadlineMs`, this call throws an `AbortError`.
    */
   child<I, R>(
     name: string,
@@ -273,8 +277,9 @@ export interface WorkflowScope<Tx = never, S = WorkflowSignals, In = unknown> {
     options?: WorkflowChildOptions<R>,
   ): Promise<R>;
   /**
-   * Settles like the first of its members, and cancels the others. A member is the promise of a call, or a function
-   * that makes its calls through the `wf` that it is passed.
+   * Waits for the first of `members` to finish, and returns its result or throws its error. The other members are
+   * cancelled. A member is the promise of a call, or a function that makes its calls through the `wf` that it is
+   * passed.
    *
    * @example
    * const quote = await wf.race([wf.step('ask supplier', ask), wf.sleep('patience', 5000)]);
@@ -284,7 +289,10 @@ export interface WorkflowScope<Tx = never, S = WorkflowSignals, In = unknown> {
   ): Promise<ResultOf<Members[number]>>;
 }
 
-/** Matches any promise. With `Promise<unknown>` instead, TypeScript would infer `unknown` for a `then()` in a race. */
+/**
+ * Matches any promise, without naming a result type. If `race()` accepted `Promise<unknown>` instead, TypeScript would
+ * infer the result type `unknown` for a member that ends in `.then()`.
+ */
 type AnyPromise = Pick<Promise<unknown>, typeof Symbol.toStringTag>;
 
 type ResultOf<Member> = Member extends (wf: never) => infer Result ? Awaited<Result> : Awaited<Member>;

@@ -66,8 +66,9 @@ export class Workflow<I = unknown, R = unknown, Tx = never, S = WorkflowSignals>
   }
 
   /**
-   * Starts a run, unless one with this id exists. `input` is any value of up to 512 KiB. It resolves once the run
-   * is stored, with true if this call has started it. Rejects with `mismatch` if the existing run has another input.
+   * Starts a run, unless one with this id exists. `input` is any value of up to 512 KiB. The call resolves once the run
+   * is stored. The result is true if this call has started the run. Rejects with `mismatch` if the existing run has
+   * another input.
    *
    * @example
    * await orders.start(order.id, order);
@@ -145,9 +146,10 @@ export class Workflow<I = unknown, R = unknown, Tx = never, S = WorkflowSignals>
   }
 
   /**
-   * Starts a trigger in this process: a consumer group that starts, signals or cancels runs as `decide` returns. Each
-   * event takes effect once, in the order of its key. A start whose id is in use does nothing, and neither does a
-   * signal or a cancellation without an unfinished run.
+   * Starts a trigger in this process: a consumer group that calls `decide` for each event. `decide` returns which runs
+   * to start, signal or cancel. Each event takes effect once, and events with the same key take effect in order. A
+   * start does nothing if its id is in use. A signal or a cancellation does nothing unless an unfinished run has its
+   * id.
    *
    * @example
    * onboarding.on(events, ({ key, body }) => (body.type === 'user.signed_up' ? { start: key, input: body } : undefined));
@@ -182,7 +184,8 @@ export class Workflow<I = unknown, R = unknown, Tx = never, S = WorkflowSignals>
   }
 
   /**
-   * Returns the journal of a run, for {@link Workflow.replay}. Rejects with the reason `not-found` if there is none.
+   * Returns the journal of a run, for {@link Workflow.replay}. Rejects with the reason `not-found` if the run does not
+   * exist.
    */
   async history(id: string): Promise<WorkflowHistory> {
     const job = await committedRun(this.store, this.jobId(id), this.#definition.schema);

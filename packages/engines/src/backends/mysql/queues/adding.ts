@@ -72,9 +72,9 @@ ${ifDue(place, '0')}, ${keyConcurrentMax === 1 ? turn : ifDue(turn, 'null')}`;
 }
 
 /**
- * What the SQL text of one job, apart from its strings, adds to `sizeOfJob` at most. `LIMIT_BYTES` is the extra text
- * for a `waitMaxMs`. Both are half the length of the text, because the unit is one byte of a value, which is sent as
- * two hexadecimal digits.
+ * The size that `sizeOfJob` counts for the SQL text around one job's string values. `LIMIT_BYTES` is the extra size for
+ * a job with a `waitMaxMs`. `sizeOfJob` measures in bytes of values, and each such byte takes two hexadecimal digits in
+ * the statement. So each constant is half the maximum length of the SQL text that it stands for.
  */
 const ROW_BYTES = 298;
 const LIMIT_BYTES = 32;
@@ -127,8 +127,8 @@ function insertion(table: JobTable, part: ReturnType<typeof inLockOrder>, isWith
   const rows = part.map(({ job, offsetUs }, index) => {
     const line = `${job.priority} ${job.key}`;
     const needsHint = job.key !== undefined && !hinted.has(line);
-    // One hint for each key and priority is enough. A job that may turn out to be a duplicate might not be inserted, so
-    // the next job needs a hint too.
+    // One hint for each key and priority is enough. But a job that may be a duplicate might not be inserted, and its
+    // hint would be lost with it. In that case, the next job with the same key and priority also gets a hint.
     if (needsHint && !mayCollide(job)) hinted.add(line);
     return `(?, ${isWithin && index === 0 ? ZERO_IF_WITHIN : 0}, ${NOW}, ${placement(job, offsetUs)}, ${needsHint ? hintAt('added_at') : 'null'})`;
   });
@@ -161,8 +161,8 @@ function insertion(table: JobTable, part: ReturnType<typeof inLockOrder>, isWith
 }
 
 /**
- * Call it after inserting `jobs`. For each of them that has a dedupe key, it returns the job's id and the id of the
- * stored job. The two differ if the job was a duplicate, and so was not stored itself.
+ * Returns a pair for each of `jobs` that has a dedupe key: the job's id, and the id of the stored job. The two differ
+ * if the job was a duplicate, and so was not stored itself. Call it after inserting `jobs`.
  */
 export async function idsAfterInsertion(table: JobTable, jobs: readonly NewQueueJob[]): Promise<[string, string][]> {
   const { query, queue, tables } = table;

@@ -184,7 +184,8 @@ export async function reclaim(table: JobTable, { claimId, ttlMs }: QueueClaimReq
 }
 
 /**
- * Claims the next jobs, if a claim is given, and reports when `maintain` is due.
+ * Claims the next jobs for the request `claim`, and reports when `maintain` is due. Without `claim`, it only reports
+ * that time.
  *
  * @param preview The only claimable job, if a poll has just read it. It is tried first.
  */

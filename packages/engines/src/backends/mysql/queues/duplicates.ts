@@ -94,8 +94,9 @@ export async function explainFailedInsert(
 }
 
 /**
- * Returns the ids of those named `jobs` that already exist. If a new job has `replacesCancelled` and the existing job
- * is cancelled, this frees the id instead. Throws if a job to replace is still stopping, or if a fingerprint differs.
+ * Returns the chosen ids among `jobs` that existing jobs already use. If the new job has `replacesCancelled` and the
+ * existing job is cancelled, the id is freed for the new job and is not returned. Throws if a job to replace has been
+ * asked to stop but is still running, or if an existing job has a different fingerprint.
  */
 async function takenIds(
   table: JobTable,
@@ -111,8 +112,9 @@ async function takenIds(
   );
   const former = found.filter(({ id }) => replacing.has(String(id)));
   const unfinished = former.filter(({ stage }) => !hasEnded(String(stage)));
-  // A transaction's snapshot may show a job as unfinished although it has been cancelled since, so the job is read
-  // again on another connection. If none is free, a locking read is used, which blocks the job until the commit.
+  // A transaction's snapshot may show a job as unfinished although it has been cancelled since. So read these jobs
+  // again on another connection (`outside`). If no connection is free, use a locking read in the transaction instead.
+  // The jobs then stay locked until the transaction commits.
   const current =
     outside === undefined
       ? unfinished
@@ -160,11 +162,12 @@ export async function findExisting(
 }
 
 /**
- * Applies the debounced `jobs` of an `add` in a transaction. If an unclaimed job has the same dedupe key as one of
- * them, it gets the new payload, options and due time. Returns a map from the new job's id to that existing job's id.
+ * Applies the debounced `jobs` of an `add` in a transaction. An existing unclaimed job with the same dedupe key as a
+ * new job gets the new job's payload, options and due time. Returns a map from the new job's id to the existing job's
+ * id.
  *
- * It updates by primary key. An `insert … on duplicate key update` would also lock a gap of the index until the commit,
- * which would block unrelated adds.
+ * This function updates by primary key. An `insert … on duplicate key update` would also lock a gap of the index until
+ * the commit, which would block unrelated adds.
  */
 export async function debounceTwins(table: JobTable, jobs: readonly NewQueueJob[]): Promise<Map<string, string>> {
   const byKey = new Map(jobs.filter(({ replaces }) => replaces).map((job) => [job.dedupeKey!, job]));

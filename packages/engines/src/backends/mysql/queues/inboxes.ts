@@ -18,7 +18,10 @@ import { POSTED } from './transitions.ts';
 
 const ACCEPTS = `(is_late or (stage not in ('completed', 'cancelled') and not (inbox_closed and has_signals)))`;
 
-/** A write that fits into its inbox, with its position, and the inbox's signal totals after the write. */
+/**
+ * A write that its inbox accepts. `position` is the position of its record. `signalCount` and `signalBytes` are the
+ * inbox's totals, including this write.
+ */
 interface Planned extends InboxWrite {
   readonly position: number;
   readonly signalCount: number;
@@ -64,9 +67,11 @@ export async function post(
 }
 
 /**
- * Inserts a single message at the end of its inbox, without reading the inbox first. Returns undefined, with nothing
- * stored, unless the job is unfinished and unlocked, its inbox accepts the message, and all earlier messages are
- * acknowledged. It cannot take several messages, because an insert can return only one position.
+ * Inserts a single message at the end of its inbox, without reading the inbox first. It takes only one message, because
+ * an insert can return only one position.
+ *
+ * The insert succeeds if the job is unfinished and unlocked, its inbox accepts the message, and all earlier messages
+ * are acknowledged. Otherwise nothing is stored, and the result is undefined.
  */
 async function insertNext(table: JobTable, write: InboxWrite): Promise<Planned | undefined> {
   const { count = 0, sizeBytes = 0, countMax = 0, sizeMaxBytes = 0 } = write.signals ?? {};
@@ -80,8 +85,8 @@ and signal_bytes - dropped_size <= ${sizeMaxBytes - sizeBytes}`;
 }
 
 /**
- * Inserts messages into the inboxes of the `given` jobs. It skips locked jobs, and inserts nothing if any position is
- * already taken.
+ * Inserts messages into the inboxes of the `given` jobs, and skips locked jobs. If any of the inboxes already has a
+ * record at the new message's position, nothing is inserted.
  *
  * @param record The message, if there is only one. Otherwise the messages are in the column `new_record` of `given`.
  */
@@ -160,7 +165,9 @@ async function acknowledge(table: JobTable, writes: readonly Planned[]): Promise
       Number(each.isNext === true),
     ]),
   });
-  // The sender of a later message may already have acknowledged this message, and added it to the totals.
+  // SQL for the new value of a signal total in the job's row. Each message must count only once. The sender of a later
+  // message may already have acknowledged this message too. In that case, `inbox` has reached `new_length`, and the
+  // total already includes this message.
   const total = (column: string, value: string): string =>
     `if(is_next, ${column} + if(inbox < new_length, ${value}, 0), greatest(${column}, ${value}))`;
   const set = {

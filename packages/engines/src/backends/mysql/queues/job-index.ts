@@ -12,8 +12,9 @@ const hex = (value: string, digits: number): string => `lpad(lower(hex(${value})
 export const INDEX_POSITION: string = `concat(${hex('added_at div 1000', 14)}, ${hex('added_at mod 1000', 3)}, ${hex('seq', 14)}, id)`;
 
 /**
- * A condition for the jobs before or after a position in the index. It compares the columns separately, because MySQL
- * and MariaDB do not turn a row comparison into an index range.
+ * Returns an SQL condition for the jobs that sort before or after `position`, a sort key in the format of
+ * `INDEX_POSITION`. It compares the columns separately, because MySQL and MariaDB do not turn a row comparison into an
+ * index range.
  */
 function beyond(operator: '<' | '>', position: string | undefined): string {
   if (position === undefined) return '';
@@ -73,7 +74,7 @@ export async function insertTerms(table: JobTable, jobs: readonly Omit<Unindexed
   const prefix = termPrefixOf(table.queue.toString());
   const records = (await table.query(sql, table.parameters(given))).rows.flatMap(({ id, terms: stored, found }) => {
     const terms = termsOf.get(String(id))!;
-    // Another sender has added this job first, with different terms.
+    // Another producer has added a job with this id first. Do not store these terms if that job has different ones.
     if (stored !== null && String(stored) !== termsText(terms)) return [];
     return terms.map((term, position) => [String(id), 'term', position, '', `${prefix}${term}/${found}`]);
   });
@@ -85,7 +86,8 @@ export async function insertTerms(table: JobTable, jobs: readonly Omit<Unindexed
 }
 
 /**
- * Adds existing jobs to the index. It inserts their terms first, so that a job counts as indexed only once they exist.
+ * Adds existing jobs to the search index. It inserts the search terms before it marks the jobs as indexed, so that an
+ * indexed job never lacks its terms.
  */
 export async function addToIndex(table: JobTable, jobs: readonly UnindexedJob[]): Promise<void> {
   await insertTerms(table, jobs);

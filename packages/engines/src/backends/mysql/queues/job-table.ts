@@ -26,9 +26,9 @@ export type Constants = Readonly<Record<string, string>>;
  */
 export interface Given {
   readonly by: 'seq' | 'id';
-  /** The names of the other columns. */
+  /** The names of the columns that follow the first column, `wanted`. */
   readonly columns?: readonly string[];
-  /** At least one row. Strings are sent as bytes, and undefined as null. */
+  /** The table's rows, of which there must be at least one. Strings are sent as bytes, and undefined as null. */
   readonly rows: readonly (readonly (string | number | undefined)[])[];
 }
 
@@ -67,7 +67,7 @@ export interface Selection {
   readonly values?: readonly unknown[];
   /** Whether to leave out jobs that another transaction has locked, instead of waiting for it. */
   readonly skipsLocked?: boolean;
-  /** Takes only the first jobs that qualify. */
+  /** The most jobs to select among those that meet `where`. Default: all. */
   readonly limit?: number;
 }
 

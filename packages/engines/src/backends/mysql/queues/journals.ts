@@ -120,8 +120,8 @@ for update ${onDuplicate}`;
 }
 
 /**
- * Inserts journal records, and returns how many of them are now stored. The count may omit records that an earlier call
- * has stored.
+ * Inserts journal records, and returns how many it has inserted. A record that an earlier call has already stored is
+ * left unchanged, and may or may not be counted.
  */
 async function insertAll(table: JobTable, writes: readonly JournalWrite[], where: string): Promise<number> {
   let count = 0;
@@ -142,8 +142,9 @@ export async function append(
   ttlMs: number,
 ): Promise<(number | undefined)[]> {
   const needsRenewal = `(crashes > 0 or due_at < ${NOW} + ${microseconds(ttlMs / 2)})`;
-  // Tries to append with inserts alone. An insert cannot return inbox lengths, so it is limited to jobs whose inbox
-  // still has the length `inboxSeen`, and that need no renewal. If it stores all writes, the result is known.
+  // First try to append with inserts alone. An insert cannot return inbox lengths or renew claims. So it only accepts
+  // jobs whose inbox still has the length `inboxSeen`, and that need no renewal. If all records are stored, `inboxSeen`
+  // is the length to return.
   if (writes.every(({ inboxSeen, closesInbox }) => inboxSeen !== undefined && closesInbox !== true)) {
     const count = await insertAll(table, writes, `${HELD} and inbox = inbox_seen and not ${needsRenewal}`);
     if (count === writes.length) return writes.map(({ inboxSeen }) => inboxSeen);
@@ -152,8 +153,9 @@ export async function append(
   const isAccepted = `${HELD} and ${hasRecords(table, '(new_position + 1)')}`;
   const closing = claimsOf(writes.filter(({ closesInbox }) => closesInbox));
   await table.update({ given: closing, where: isAccepted }, { inbox_closed: '1' });
-  // Reads which writes were accepted. A lost claim is never regained, so a claim that is valid now was also valid
-  // during the insert.
+  // The query below finds the accepted writes: those whose position has a record, and whose claim is valid. Checking
+  // the claim now is enough. A lost claim is never regained, so a claim that is valid now was also valid during the
+  // insert.
   const given = claimsOf(writes);
   const { rows } = await table.query(
     `${SELECT_BY_KEYS} id, ${inboxEnd(table)} as inbox_end, ${needsRenewal} as is_due
@@ -204,7 +206,7 @@ export async function dropRecords(
   lists: readonly { readonly id: string; readonly list: List; readonly before: number }[],
 ): Promise<void> {
   const { queueList } = table.tables;
-  // Deletes one range per statement, so that no server plans a scan of the table.
+  // Delete one range per statement. With several ranges, the server might choose to scan the whole table.
   for (const { id, list, before } of lists.filter((each) => each.before > 0)) {
     const sql = `delete ${queueList} from ${queueList} ${BY_KEY} where job = ? and list = '${list}' and position < ${before}`;
     await table.query(withoutSafeUpdates(sql), [bytes(id)]);

@@ -26,8 +26,9 @@ const records = (table: JobTable): string =>
   `if(phase is null, 0, inbox + ${endOf(table, 'journal')} + ${endOf(table, 'output')}) as records`;
 
 /**
- * Returns the first of `rows`, as many as one call may delete. A job's list records are deleted with it, so it stops
- * after the row at which the column `records` adds up to `DELETED_ROWS_MAX`.
+ * Returns as many rows from the start of `rows` as one call may delete. Deleting a job also deletes its journal, inbox
+ * and output records, which the column `records` counts. The result ends with the row at which their total reaches
+ * `DELETED_ROWS_MAX`.
  */
 function affordable(rows: readonly Row[]): readonly Row[] {
   let left = DELETED_ROWS_MAX;
@@ -38,7 +39,10 @@ function affordable(rows: readonly Row[]): readonly Row[] {
   });
 }
 
-/** Does a bounded amount of due work. Returns true if old jobs remain to be deleted. */
+/**
+ * Ends expired claims, promotes due jobs, assigns slots and deletes old jobs, each up to a limit. Returns true if old
+ * jobs remain to be deleted.
+ */
 export async function maintain(table: JobTable, retention: QueueRetention): Promise<boolean> {
   const isDue = (stage: JobStage): string =>
     `due_at <= ${NOW} - ${microseconds(hasEnded(stage) ? retentionOf(stage, retention).ms : 0)}`;
@@ -131,11 +135,11 @@ async function remove(table: JobTable, selection: Selection, keepsIds: boolean):
 }
 
 /**
- * Assigns the free slots of the keys in `hints`, and clears those hints. If any assignment fails, all keys that had
- * jobs to assign keep their hints.
+ * Assigns the free slots of the keys in `hints` to waiting jobs, and clears those hints. If any of these jobs does not
+ * get its slot, only the hints of keys that had nothing to assign are cleared.
  *
- * Each assignment advances the queue's epoch. The update applies only if the epoch is unchanged since before the used
- * slots were counted, so concurrent calls cannot assign the same slot.
+ * The update that assigns the slots also advances the queue's epoch. It applies only if the epoch has not changed since
+ * before the used slots were counted. So concurrent calls cannot assign the same slot.
  */
 async function assignSlots(table: JobTable, hints: readonly Row[]): Promise<void> {
   if (hints.length === 0) return;
@@ -150,7 +154,10 @@ async function assignSlots(table: JobTable, hints: readonly Row[]): Promise<void
   await table.update({ given, where: 'hint = seen', skipsLocked: true }, { hint: 'null' });
 }
 
-/** Returns, by key, the `seq` of the jobs that should get its free slots. Keys without any are omitted. */
+/**
+ * Returns a map from each key to the `seq` numbers of the jobs that should get the key's free slots. A key is omitted
+ * if it has no such job.
+ */
 async function nextInLines(table: JobTable, keys: readonly string[]): Promise<Map<string, number[]>> {
   const { query, tables, queue } = table;
   const ofKeys = (index: string): string =>

@@ -1,4 +1,7 @@
-/** The outputs of jobs, in the table of `journals.ts`. The last record of an output is never dropped. */
+/**
+ * Appends to the outputs of jobs. Output records are stored in the same table as journal records (`queueList`). The
+ * last record of an output is never dropped.
+ */
 import type { OutputWrite } from '../../../ports/journal-store.ts';
 import { ALL, bytes, INSERT, microseconds, NOW, SELECT_BY_KEYS } from '../expressions.ts';
 import type { Given, JobTable } from './job-table.ts';
@@ -41,8 +44,8 @@ for update on duplicate key update job = ${queueList}.job`;
 }
 
 /**
- * Appends records to outputs, and renews the claims that have less than half of `ttlMs` left. `extend` may miss these
- * claims, because it skips locked jobs, and each append locks its job.
+ * Appends records to outputs. It also renews the claims that have less than half of `ttlMs` left. The regular renewal
+ * (`extend`) may miss these claims, because it skips locked jobs, and each append locks its job.
  */
 export async function appendOutput(table: JobTable, writes: readonly OutputWrite[], ttlMs: number): Promise<boolean[]> {
   const before = await readHeld(table, writes, ttlMs);

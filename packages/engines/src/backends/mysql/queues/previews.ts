@@ -12,9 +12,12 @@ import type { Tables } from '../schema.ts';
 import { listColumns, listsIn } from './claimed-lists.ts';
 import { claimedColumns, claimedOf } from './reading.ts';
 
-/** A job with a larger payload gets no preview, because all idle workers would read it, and only one gets the job. */
+/**
+ * The largest payload of a job that gets a preview. Every idle worker reads the payload for its preview, but only one
+ * worker gets the job, so the other reads are wasted.
+ */
 const PAYLOAD_MAX_BYTES = 16_384;
-/** An older preview is discarded, because a more urgent job may have been added since. */
+/** How long a preview may be used. The limit is short, because a more urgent job may be added after the poll. */
 const AGE_MAX_MS = 20;
 const QUEUES_MAX = 100;
 
@@ -35,9 +38,12 @@ export const waitedIn = (row: Row): number | undefined => (row['waited'] === nul
 export interface Preview {
   readonly seq: number;
   readonly stamp: string;
-  /** The job as its claim will return it. */
+  /** The job that `claimNext` returns if its claim succeeds. `attempt` already counts that claim. */
   readonly job: ClaimedQueueJob;
-  /** The time until `maintain` is next due, as the poll found it. It ignores the expiry of the claim on `job`. */
+  /**
+   * The time until `maintain` is next due, as of the poll. A claim of `job` may expire sooner, so `claimNext` limits
+   * this value to the claim's `ttlMs`.
+   */
   readonly dueInMs: number | undefined;
 }
 

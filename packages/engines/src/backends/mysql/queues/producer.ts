@@ -18,18 +18,21 @@ import { JobTable } from './job-table.ts';
 
 /** The bytes of `max_allowed_packet` that are reserved for the SQL text around the values. */
 const STATEMENT_BYTES = 65_536;
-/** The size limit of the jobs in `#addNewRuns`. It leaves room for their terms, which are sent in the same request. */
+/**
+ * The most bytes of jobs that `#addNewRuns` accepts. The limit leaves room for the jobs' search terms, which are sent
+ * in the same request.
+ */
 const SHORT_PATH_MAX_BYTES = VALUES_MAX_BYTES / 4;
 /**
- * How long an `add` in a transaction waits for a read on another connection. The wait is bounded, because transactions
- * may be holding all connections of the pool.
+ * The timeout for a read that `addWithin` sends on another connection, to see changes made after its transaction's
+ * snapshot. Without a timeout, the read could wait forever while transactions hold all connections of the pool.
  */
 const OUTSIDE_MAX_MS = 500;
 
 export interface ProducerOptions {
   readonly env: EngineEnv;
   readonly tables: Tables;
-  /** Sends the statements of the application's calls. */
+  /** Sends statements for calls that the application makes, such as `add()`, as opposed to those of workers. */
   readonly query: Query;
   readonly transactions: MysqlTransactions;
 }
@@ -61,7 +64,8 @@ export class Producer {
       if (isOutOfRange(error)) await explainFailedInsert(table, fresh, false);
       throw error;
     });
-    // The server counts a row twice if an insert collides with it, so an equal count means that all jobs were new.
+    // The server counts a row twice if an insert collides with it. So if `count` equals the number of jobs sent, all of
+    // them were new.
     return idsOf(table, jobs, kept, count === fresh.length);
   }
 
@@ -101,8 +105,8 @@ export class Producer {
       const statement = collides ? withLatestRows(sql, await this.#settings.read(table.query)) : sql;
       const written = await writeWithin(tx, statement, values).catch(async (error: unknown) => {
         // The insert raises an integer overflow on purpose in two cases: no transaction is open, or a job's id is
-        // stored with another fingerprint. `writeWithin` reports both as `invalid-argument`, so this checks for the
-        // second.
+        // stored with another fingerprint. `writeWithin` reports both as `invalid-argument`. `explainFailedInsert`
+        // checks the fingerprints, and throws a more specific error if one differs.
         if (error instanceof EngineError && error.code === 'invalid-argument')
           await explainFailedInsert(table, fresh, index > 0 || debounced.size > 0);
         throw error;
@@ -123,9 +127,9 @@ export class Producer {
   }
 
   /**
-   * Returns the size limit for the values of one insert. A single statement is atomic, so for large `jobs` the limit is
-   * as high as the server's `max_allowed_packet` allows. It is halved, because each byte is sent as two hexadecimal
-   * digits.
+   * Returns the size limit for the values of one insert. For large `jobs`, the limit is as high as the server's
+   * `max_allowed_packet` allows, so that they fit into one atomic statement if possible. The available bytes are
+   * halved, because each byte is sent as two hexadecimal digits.
    */
   async #maxBytes(table: JobTable, jobs: readonly NewQueueJob[]): Promise<number> {
     if (jobs.reduce((sum, job) => sum + sizeOfJob(table, job), 0) <= VALUES_MAX_BYTES) return VALUES_MAX_BYTES;

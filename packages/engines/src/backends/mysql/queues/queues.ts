@@ -60,7 +60,10 @@ import { CANCELLED, CANCELLED_UNCLAIMED, IS_QUEUED, REDRIVEN, updated } from './
 export interface MysqlQueueOptions extends ProducerOptions {
   readonly connection: LeaseConnection<MysqlClient>;
   readonly previews: Previews;
-  /** Returns the query function for workers, which can use the reserved connection. */
+  /**
+   * Returns the query function for one kind of worker statement. Unlike `query`, it can use the pool connection that
+   * `reserved-connection.ts` keeps checked out for urgent statements.
+   */
   queryIn(lane: Lane): Query;
 }
 

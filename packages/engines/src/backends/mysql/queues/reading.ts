@@ -21,7 +21,10 @@ import { HAS_SLOT, IN_LINE } from './transitions.ts';
 
 export const claimedColumns = (data: string): string => `id, ${data} as data, options, job_key, attempt, crashes`;
 export const CLAIMED: string = claimedColumns('data');
-/** SQL for whether a job's payload or result exceeds the limit. `length` does not read the value, so it is cheap. */
+/**
+ * SQL for whether a job's payload or result exceeds `valueMaxBytes`. The check is cheap, because the SQL function
+ * `length()` does not read the value.
+ */
 const exceeds = (valueMaxBytes: number | undefined): string =>
   valueMaxBytes === undefined ? 'false' : `(greatest(size, ifnull(length(result), 0)) > ${valueMaxBytes})`;
 
@@ -174,8 +177,8 @@ where queue = ? and job_key = ? and turn <=> ${turn} and seq < ${before} and sta
 }
 
 /**
- * Returns how long the longest-waiting job has been due. The server skips through the index, and reads only the first
- * job of each stage, version and priority.
+ * Returns how long the longest-waiting job has been due. The server reads only the first index entry of each
+ * combination of stage, version and priority, and skips the others.
  */
 export async function waitingMs({ query, tables, queue }: JobTable): Promise<number> {
   const { rows } = await query(
@@ -187,7 +190,8 @@ where queue = ? and stage in (${WAITING_STAGES.map((stage) => `'${stage}'`)}) gr
 }
 
 export async function countJobs(table: JobTable, limit: number): Promise<QueueCounts> {
-  // The server copies a derived table that has a limit into a temporary table. So an unlimited count avoids one.
+  // Without a limit, count the rows directly. The limited form is slower, because the server copies the rows of a
+  // subquery with a `limit` into a temporary table.
   const count = (from: string): string =>
     limit === Number.MAX_SAFE_INTEGER
       ? `(select count(*) from ${from})`

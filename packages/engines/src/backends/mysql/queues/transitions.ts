@@ -4,12 +4,13 @@
  *
  * - `stage` is a `JobStage`. Within it, jobs are ordered by `place`, `due_at` and `seq`.
  * - `place` combines the version and the priority of a claimable job, and is 0 for all others.
- * - `named` says that the job may expire instead of being deleted.
+ * - `named` says that the application chose the job's id. Retention may then keep the id when it removes the job.
  * - `due_at` is when a waiting job may run, when the claim of a running job expires, and when a finished job finished.
  * - `turn` says whether the job is in the line of its key, or has one of its slots.
  * - `hint` is set if the slots of the job's key must be reassigned. Such a row is not deleted.
  * - `phase` is the `JobPhase` of a job that has `terms`, and null for all others.
- * - `signal_count` and `signal_bytes` only grow. Restarts have dropped `dropped_count` and `dropped_size` of them.
+ * - `signal_count` and `signal_bytes` are the totals of the signals posted to the job, and only grow.
+ * - `dropped_count` and `dropped_size` are the parts of those totals that restarts have dropped.
  * - `dedupe_open` is 1 until the job starts, and then null, which takes it out of the unique index.
  */
 import type { JobRestart } from '../../../ports/journal-store.ts';
@@ -144,7 +145,7 @@ export const claimed = (ttlUs: number): Assignments => ({
 
 /**
  * The assignments that raise a job's inbox length to include a new message. A delayed job also becomes due now, if the
- * message is urgent or the job has been claimed before. They read `new_length` and `is_urgent` from the table `given`.
+ * message is urgent or the job has been claimed before. The table `given` must have `new_length` and `is_urgent`.
  */
 export const POSTED: Assignments = {
   ...choose(`stage = 'delayed' and (is_urgent or last_start is not null)`, scheduled(NOW), {}),
@@ -160,7 +161,7 @@ export const EXPIRED: Assignments = {
 
 export const GIVEN_SLOT: Assignments = scheduled(`greatest(due_at, ${NOW})`, 'true');
 
-/** The jobs that are waiting or delayed. */
+/** SQL for whether a job is waiting or delayed. */
 export const IS_QUEUED = `stage in ('ready', 'suspect', 'blocked', 'delayed')`;
 
 export const dueAfter = (time: string, { delayMs, runAtMs = 0 }: Pick<NewQueueJob, 'delayMs' | 'runAtMs'>): string =>

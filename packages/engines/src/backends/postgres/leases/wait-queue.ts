@@ -81,7 +81,8 @@ export class WaitQueue {
   readonly #query: Query;
   readonly #sql: ReturnType<typeof statementsFor>;
   /**
-   * The leases that another owner held at this process's last `acquire`, or that had a waiter at its last `release`.
+   * The names of the leases that are probably contended. A lease is included if another owner held it when this process
+   * last called `acquire`, or if it had a waiter when this process last called `release`.
    */
   readonly #contended = new Awaited();
   /** This process's waiters by attempt. A `notified` one has been handed the lease and has not accepted it yet. */
@@ -156,7 +157,7 @@ export class WaitQueue {
   }
 
   /**
-   * Releases the lease or the queue position.
+   * Releases the lease if the caller holds it, and removes the caller from the wait queue if it is waiting.
    *
    * @param pause If set, the lease stays free until the promise from `pause` settles, and is handed over only then.
    */

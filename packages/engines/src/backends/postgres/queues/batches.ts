@@ -21,7 +21,7 @@ export const BATCH_MIN = 32;
  */
 const BATCHED_FACTOR_MAX = 8;
 
-/** Holds for a job that is in a batch, or may join one. */
+/** An SQL condition that is true for a job that is in a batch, or may join one. */
 export const IS_PLAIN = `(last_claim is null and state = 'waiting' and key is null and dedupe_key is null and not named)`;
 
 /** SQL that identifies a batch. The claim's id is not enough, because a repeated request may make a second batch. */
@@ -38,11 +38,12 @@ const markerOf = (queue: string): string => `chr(1) || 'batches ' || (hashtext($
  * job does not reveal that, because a batch does not change the job's row. The function is volatile, so it takes a new
  * snapshot. It returns the jobs of all batches that are not in `known`.
  *
- * Above `read committed`, the function gets no new snapshot. It then tries to insert the marker row (`markerOf`), which
- * causes a serialization failure if a batch has been added.
+ * At `repeatable read` and `serializable`, the function gets no new snapshot, so it cannot see new batches. Instead it
+ * tries to insert the marker row (`markerOf`), which causes a serialization failure if a batch has been added.
  *
- * The tables are arguments, so that the function survives a renaming of its schema. Its query is therefore planned on
- * each call. It skips the query if the new snapshot equals the caller's (`seen`), because nothing has committed since.
+ * The tables are arguments, so that the function survives a renaming of its schema. As a result, PostgreSQL plans the
+ * function's query on each call. The function skips the query if the new snapshot equals the caller's (`seen`), because
+ * nothing has committed in between.
  */
 export const batchedJobsFunction = ({ queueBatchedJobs: name }: Tables): MigrationStep =>
   internalFunction({
@@ -77,7 +78,7 @@ export const batchSchema = (tables: Tables): MigrationStep[] => [
   },
 ];
 
-/** A query for the ids that the batches of a queue list. */
+/** A query for the ids of the jobs that are listed in a queue's batches. */
 export const listedJobs = ({ queueBatch }: Tables, queue: string = '$1'): string =>
   `select unnest(jobs) from ${queueBatch} where queue = ${queue}`;
 
@@ -85,15 +86,15 @@ export const listedJobs = ({ queueBatch }: Tables, queue: string = '$1'): string
 export const isBatched = (tables: Tables, queue?: string): string =>
   `((${IS_PLAIN} and id in (${listedJobs(tables, queue)})) is true)`;
 
-/** A condition that finds the jobs in batches by their primary key. */
+/** An SQL condition that selects the jobs that are in a batch. It lets PostgreSQL look them up by primary key. */
 export const batchedJobs = (tables: Tables): string =>
   `id = any (array(${listedJobs(tables)})) and ${IN_QUEUE} and ${IS_PLAIN}`;
 
-/** A column of the batch that a job is in, as text. */
+/** SQL for the value of `column`, as text, in the batch that lists the current row's job. */
 export const ofBatch = ({ queueBatch }: Tables, column: 'claim' | 'claimed_at'): string =>
   `((select jsonb_object_agg(listed, ${column}) from ${queueBatch}, unnest(jobs) listed where queue = $1) ->> id)`;
 
-/** When the first batch of a queue expires. */
+/** SQL for the earliest time at which one of a queue's batches expires. */
 export const firstExpiry = ({ queueBatch }: Tables, queue: string = '$1'): string =>
   `(select min(expires_at) from ${queueBatch} where queue = ${queue})`;
 
@@ -132,8 +133,8 @@ export const claimObjects = (json: string): GivenClaims => ({
 const CLAIM_OBJECTS = claimObjects(GIVEN);
 
 /**
- * A condition for the batches of the claims in the JSON parameter `$2`. It only searches the text of `$2` for a batch's
- * claim id. A false match is harmless, because callers also compare the claim ids exactly.
+ * An SQL condition that selects the batches whose claim ids are in the JSON parameter `$2`. It searches `$2` as plain
+ * text, so it can select too many. That is harmless, because callers also compare the claim ids exactly.
  */
 const IS_GIVEN = 'queue = $1 and strpos($2::text, claim) > 0';
 
@@ -144,7 +145,10 @@ export const heldJobs = ({ queueBatch }: Tables, { json, claimOf }: GivenClaims 
   `id = any (array(select jsonb_object_keys(${json}))) and ${IN_QUEUE} and (state = 'running' and last_claim = ${claimOf('id')}
     or ${IS_PLAIN} and (id, ${claimOf('id')}) in (select unnest(jobs), claim from ${queueBatch} where ${IS_GIVEN}))`;
 
-/** SQL for a running job's attempts, including the current one. The row of a job in a batch does not count it yet. */
+/**
+ * SQL for the number of a running job's attempts, including the current one. For a job in a batch, the column `attempt`
+ * does not include the current attempt yet.
+ */
 export const ATTEMPT = 'attempt + (last_claim is null)::int';
 
 /**
@@ -168,7 +172,7 @@ export const batchDecision = ({ queueBatch }: Tables): string => `forms_batch as
   from picked where is_plain
 )`;
 
-/** Holds for the rows of `picked` that join the batch. */
+/** An SQL condition that is true for the rows of the CTE `picked` that join the new batch. */
 export const JOINS_BATCH = '(is_plain and (table forms_batch))';
 
 /**

@@ -1,9 +1,10 @@
 /**
- * Encodes and decodes claimed jobs in a response. All jobs are concatenated into one column, because the overhead of a
- * row would exceed the size of a small job.
+ * Encodes and decodes claimed jobs in a response. All jobs are concatenated into one column of one row, because the
+ * overhead of a row per job would exceed the size of a small job.
  *
  * A claim statement returns its jobs only if they are small (`locked-response.ts` explains why). Otherwise a second
- * statement reads them. There, each large payload has its own row, because concatenation would copy it several times.
+ * statement reads them. That statement returns each large payload in its own row, because concatenation would copy the
+ * payload several times.
  */
 import type { ClaimedQueueJob } from '../../../ports/queue-store.ts';
 import type { Row } from '../client.ts';
@@ -14,7 +15,10 @@ import { ATTEMPT } from './batches.ts';
 import { claimedLists } from './claimed-lists.ts';
 import { IN_QUEUE } from './fragments.ts';
 
-/** JSON text cannot contain this character, so payloads are returned without being escaped. */
+/**
+ * The separator between the values that are concatenated into one column. JSON text cannot contain this character, so
+ * payloads need no escaping.
+ */
 export const SEPARATOR = '\u0001';
 const FIELD_COUNT = 6;
 /** An estimate of the bytes that a job takes in a response besides its payload: its id, counters and separators. */
@@ -34,11 +38,13 @@ export const ifSmall = (jobs: string, value: string): string =>
   `case when (select sum(${JOB_BYTES} + size) from ${jobs}) <= ${LOCKED_RESPONSE_MAX_BYTES} then ${value} end`;
 
 /**
- * The statement that reads claimed jobs which the claim's response did not include. `$2` has their ids. With
- * `readsLists`, `$3` is the claim's `keyQueue`.
+ * The statement that reads claimed jobs which the claim's response did not include. `$2` has their ids.
  *
  * The subquery around `$2` hides the ids from the planner. Otherwise, estimating the rows for each id would take as
  * long as reading the jobs.
+ *
+ * @param readsLists Whether to also read the length and the last record of each job's journal and inbox. In that case,
+ * `$3` is `QueueClaimRequest.keyQueue`.
  */
 export const claimedJobsRead = (tables: Tables, readsLists: boolean): string => `with claimed as materialized (
   select inbox, ${CLAIMED} from ${tables.queueJob} where id = any ((select string_to_array($2::text, '${SEPARATOR}'))::text[]) and ${IN_QUEUE}
@@ -69,9 +75,11 @@ export function claimedIn(rows: readonly Row[]): ClaimedQueueJob[] {
 }
 
 /**
- * Sets `waitedMs` of each of `jobs`, and returns them. `jobs` must be in the order of `ids`, but may lack some of them.
+ * Sets `waitedMs` of each job, and returns `jobs`. The jobs must be in the order of `ids`, but an id need not have a
+ * job.
  *
- * @param column The column `waits` of a claim's response. It has a wait for each of `ids`, or -1 if that is unknown.
+ * @param column The column `waits` of a claim's response. For each of `ids`, it has the milliseconds for which the job
+ * had been due when it was claimed, or -1 if that is unknown.
  */
 export function withWaits(jobs: readonly ClaimedQueueJob[], ids: readonly string[], column: unknown): typeof jobs {
   const waits = fieldsIn(column);

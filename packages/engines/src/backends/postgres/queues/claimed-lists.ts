@@ -13,8 +13,9 @@ export type ListsRow = [
 ];
 
 /**
- * SQL for a JSON array with a `ListsRow` for each job of the CTE `claimed`, which must have `id` and `inbox`. The
- * statement's snapshot has all records of these jobs, because a claim skips a job whose row changed after the snapshot.
+ * Returns an SQL expression for a JSON array with a `ListsRow` for each job of the CTE `claimed`. That CTE must have
+ * the columns `id` and `inbox`. The statement sees all journal and inbox records of those jobs, because a claim skips
+ * any job whose row has changed since the statement's snapshot was taken.
  */
 export function claimedLists(tables: Tables, keyQueue: string): string {
   const small = `case when octet_length(record) <= ${LAST_MAX_BYTES} then record end`;
@@ -27,7 +28,7 @@ export function claimedLists(tables: Tables, keyQueue: string): string {
   )) from claimed)::text`;
 }
 
-/** Returns the lists by job id. */
+/** Decodes the rows of `claimedLists` into the `ClaimedLists` of each job, by job id. */
 export function listsIn(rows: readonly ListsRow[]): Map<string, ClaimedLists> {
   const lists = new Map<string, ClaimedLists>();
   for (const [id, journal, inbox, lastMessage, isWithoutKeyJobs] of rows)

@@ -35,14 +35,16 @@ export interface PostgresClaimOptions {
   readonly renewalQuery: Query;
 }
 
-/** How long restoring a dedupe key waits for a row lock. */
+/** How long the statement that restores the dedupe keys of released jobs may wait for a row lock. */
 const LOCK_TIMEOUT_MS = 50;
 const REMEMBERED_QUEUES_MAX = 1000;
 
 /**
- * Whether a claim may put its jobs into a batch. A batch does not store the claim in its jobs' rows. That rules out a
- * claim with `versions`, because its worker may write to journals, and those writes look for the claim in the job's
- * row. Small claims and those with `runningMax` make no batch either, and `floors` can turn batches off.
+ * Whether a claim may put its jobs into a batch. It may not if it is small, has `runningMax` or `versions`, or if
+ * `floors.allowsBatches` is false.
+ *
+ * A worker that sets `versions` may write to journals. Those writes look for the claim in the job's row, and a batch
+ * does not store the claim there.
  */
 const mayBatch = ({ limit, versions, runningMax }: QueueClaimRequest, floors: Floors | undefined): boolean =>
   limit >= BATCH_MIN && versions === undefined && runningMax === undefined && floors?.allowsBatches !== false;
@@ -69,8 +71,8 @@ export class PostgresClaims {
    */
   readonly #keyed = new LruMap<true>(REMEMBERED_QUEUES_MAX);
   /**
-   * Whether claims must be pinned even without `isForced`. It becomes false once `pin` has found that the default
-   * isolation level is `read committed`.
+   * Whether the database's default isolation level requires claims to be pinned. It becomes false once `pin()` has
+   * found that the level is `read committed`. After that, `pin()` does nothing unless `isForced` is set.
    */
   #needsPins = true;
 
@@ -95,9 +97,10 @@ export class PostgresClaims {
       const jobs = await this.#claimedJobs(queue, row);
       if (jobs.length > 0) return { ...(await this.exchange(queue, settlements)), jobs };
     }
-    // The settlements and the claim normally share one statement, and so one snapshot. They are sent separately in two
-    // cases. After many settlements, that snapshot would be stale, and the claim would lock jobs that other workers
-    // have claimed meanwhile. And a shared statement could not claim a job that it releases (`goesToFront`).
+    // The settlements and the claim normally share one statement, and so one snapshot. There are two exceptions:
+    // - There are many settlements. The snapshot would be stale after them, so the claim would lock jobs that other
+    //   workers have claimed meanwhile.
+    // - A settlement releases its job to the front of the queue. A claim in the same statement would not see that job.
     const isLarge = settlements.length >= BATCH_MIN && this.#keyed.get(queue) !== true;
     if (claim !== undefined && (isLarge || settlements.some(goesToFront))) {
       const settling = this.#exchange(queue, settlements, undefined);
@@ -159,8 +162,8 @@ export class PostgresClaims {
       rejected: settlements.filter((each) => !isSettled(each)).map(({ id }) => id),
       dueInMs: isNull(row['due']) ? undefined : Math.max(0, Number(row['due'])),
       hasKeptNone: settling === 'deletions' && settled === undefined,
-      // `isDrained` makes the worker wait for a wake-up. If notifications do not reach it, it should claim again
-      // instead.
+      // `isDrained` makes the worker wait for a wake-up instead of claiming again. So it is set only if the queue's
+      // notifications are known to reach this process.
       isDrained: row['drained'] === true && this.#wakeups.reaches(queue),
     };
   }
@@ -185,8 +188,9 @@ export class PostgresClaims {
   }
 
   /**
-   * Restores the dedupe keys of released jobs. It is a statement of its own, because a conflict over a key must not
-   * fail the exchange.
+   * Restores the dedupe keys of jobs that were released without having started. Claiming a job clears its dedupe key,
+   * and another job may have that key by now. Such a conflict must not fail the exchange, so this is a separate
+   * statement.
    */
   async #restoreDedupeKeys(queue: string, settled: readonly QueueSettlement[]): Promise<void> {
     const ids = new Map<string, string>();

@@ -1,8 +1,8 @@
-/** A `JobCondition` in SQL. */
+/** Translates a `JobCondition` to SQL. */
 import type { JobCondition } from '../../../ports/job-condition.ts';
 import { epochMs, NOW } from './fragments.ts';
 
-/** The public state of a job that is in no batch. */
+/** SQL for the public state of a job that is not in a batch. */
 const STATE = `case when state < 'waiting' then state when due_at > ${NOW} then 'delayed' else 'waiting' end`;
 
 /**
@@ -11,7 +11,7 @@ const STATE = `case when state < 'waiting' then state when due_at > ${NOW} then 
 export const LOCKED_STATE: string = `case when id in (table batched) then 'running' else ${STATE} end`;
 
 /**
- * SQL for whether the current job meets a `JobCondition`.
+ * SQL for whether the job in the current row meets a `JobCondition`.
  *
  * @param json A `jsonb` expression that holds the condition.
  */

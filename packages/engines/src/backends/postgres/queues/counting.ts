@@ -16,7 +16,10 @@ const forEachQueue = (statement: string): string => `select listed.n::text as n,
   ${limit('json_array_length($1::text::json)')}
 ) listed, lateral (${statement.replace(NAME_OR_QUEUE, (found) => (found === '$1' ? 'listed.name' : found))}) counted`;
 
-/** Returns a query that merges concurrent statements which differ only in their first parameter, the queue. */
+/**
+ * Wraps the function `query`. The wrapper merges concurrent statements that differ only in their first parameter, the
+ * queue.
+ */
 export function mergedByQueue(query: Query): Query {
   const read = mergedReads(async (reads: readonly Parameters<Query>[]) => {
     const [statement, values = []] = reads[0]!;

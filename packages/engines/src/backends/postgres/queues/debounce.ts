@@ -18,8 +18,8 @@ const WAIT_MAX_MS = `((select jsonb_object_agg(id, wait_max) from given) ->> exc
 const LATEST = `coalesce(twin.added_at + ${WAIT_MAX_MS} * interval '1 millisecond', 'infinity')`;
 /**
  * SQL for whether the existing job (`twin`) is due, and was added at least `waitMaxMs` ago. Such a job keeps its
- * `due_at`. Moving that back to the end of `waitMaxMs` could put it before the floor at which claims start to scan
- * (`floors.ts`).
+ * `due_at`. Setting `due_at` to the earlier time `added_at + waitMaxMs` could hide the job from claims, whose index
+ * scans start at a floor (see `floors.ts`).
  */
 const IS_OVERDUE = `greatest(${LATEST}, twin.due_at) <= ${NOW}`;
 

@@ -1,6 +1,6 @@
 /**
- * The statements that make and end claims, in the conventions of `statements.ts`. See
- * docs/internals/queues.md#postgresql.
+ * The SQL statements that claim and settle jobs. They follow the conventions that the header of `statements.ts`
+ * describes. See docs/internals/queues.md#postgresql.
  */
 import {
   PRIORITY_MAX,
@@ -57,7 +57,7 @@ import { RANK, SUSPECT_RANK, TURN, URGENCY, USES_SLOT } from './tables.ts';
  */
 const LOOK_AHEAD_MS = 1000;
 
-/** Followed by a queue's name, this is the topic on which its finished jobs are announced. */
+/** The prefix of the topic on which a queue's finished jobs are announced. The queue's name follows the prefix. */
 export const ENDINGS = '\u0001ended ';
 
 /**
@@ -74,7 +74,7 @@ export interface ExchangeShape {
   /** Whether any settlement has `follows`. Only those settlements can have a `record` or a `restart`. */
   readonly checksLists: boolean;
   readonly hasClaim: boolean;
-  /** Whether the claim also returns each job's `ClaimedLists`. `$7` is then the claim's `keyQueue`. */
+  /** Whether the claim also returns each job's `ClaimedLists`. If so, `$7` is `QueueClaimRequest.keyQueue`. */
   readonly readsLists: boolean;
   /** Whether the claim may put its plain jobs into a batch. */
   readonly mayBatch: boolean;
@@ -87,9 +87,11 @@ export interface ExchangeShape {
 }
 
 /**
- * Whether a claim must run after these settlements, instead of concurrently, because they may change what it finds.
- * Without `versions`, they may remove batches. With `runningMax`, they make room for more jobs. And a settlement other
- * than `complete` may make its job claimable again.
+ * Whether a claim must run after these settlements, instead of concurrently. That is the case if the settlements may
+ * change which jobs the claim finds:
+ * - If the claim has no `versions`, the settlements may remove batches.
+ * - If the claim has `runningMax`, the settlements make room for more running jobs.
+ * - A settlement other than `complete` may make its job claimable again.
  */
 export const dependsOn = (
   { versions, runningMax }: QueueClaimRequest,
@@ -99,7 +101,10 @@ export const dependsOn = (
 /** SQL for the settlements in `$2`, as `jsonb`. It reads the CTE in `PARSING`, so that `$2` is parsed only once. */
 const PARSED = '(table given)';
 const PARSING = `given as materialized ${GIVEN}`;
-/** Reads the claims from `$2` if `Settling` is `completions` or `deletions`. `$2` then maps job ids to claim ids. */
+/**
+ * SQL that reads the claim ids from `$2` when `ExchangeShape.settling` is `completions` or `deletions`. In those cases
+ * `$2` maps job ids to claim ids.
+ */
 const CLAIM_IDS: GivenClaims = { json: PARSED, claimOf: (id) => `(${PARSED} ->> ${id})` };
 const MIXED_CLAIMS: GivenClaims = claimObjects(PARSED);
 
@@ -137,7 +142,7 @@ function ranksOf(version: number, first: number, last: number): string {
 
 const restartField = (name: string): string => `(${PARSED} -> job.id -> 'restart' ->> '${name}')`;
 
-/** The columns that a restart changes. A settlement without one leaves them as they are. */
+/** SQL that assigns the columns which a settlement's `restart` changes. Without a `restart`, they keep their values. */
 const RESTARTED = Object.entries({
   data: `coalesce(${restartField('data')}::json, job.data)`,
   size: `coalesce(octet_length(${restartField('data')}), job.size)`,
@@ -206,11 +211,12 @@ export class ExchangeStatements {
       // row changed between the statement's snapshot and the lock.
       hasClaim &&
         `(select ${NOW} where (select count(*) from picked where not ${isInBatch}) > (select count(*) from claimed))`,
-      // A scan of a table does not see this statement's own changes, so their due times are read from its CTEs.
+      // A table scan does not see the rows that this statement writes. So the due times of those rows are read from the
+      // CTEs that write them.
       hasSettlements && '(select min(due_at) from hints)',
       settling === 'mixed' && `(select min(due_at) from settled where state = 'waiting-time')`,
-      // `inherited` has the jobs that got a slot but were not claimed. One that is already due is reported only if
-      // nothing was claimed, because a worker that gets jobs claims again anyway.
+      // `inherited` has the jobs that got a slot but were not claimed. If such a job is already due, its due time
+      // counts only if this statement has claimed nothing. A worker that has received jobs claims again anyway.
       passesSlots && `(select min(due_at) from inherited where due_at > ${NOW} or not exists (select from claimed))`,
     ];
     const parts = [
@@ -221,7 +227,7 @@ export class ExchangeStatements {
       hasClaim && this.#claim(shape),
       passesSlots && this.#inherit(),
       hasSettlements && hintsFor(this.#tables, passesSlots ? 'unpassed' : 'settled'),
-      // Settlements that check lists are for jobs with journals, which are never in a batch.
+      // `checksLists` means that the settled jobs have journals. Such jobs are never in a batch.
       hasSettlements &&
         !shape.checksLists &&
         batchRemoval(this.#tables, settling === 'mixed' ? MIXED_CLAIMS : CLAIM_IDS),
@@ -326,8 +332,8 @@ export class ExchangeStatements {
   }
 
   /**
-   * Gives their slots to the heirs that this statement has not claimed. Also defines `unpassed`, the settled jobs whose
-   * slot has not gone to an heir. Only their keys need a hint.
+   * Defines the CTE `inherited`, which assigns a slot to each heir that this statement has not claimed. Also defines
+   * `unpassed`: the settled jobs whose slot has not gone to an heir. Only the keys in `unpassed` need a hint.
    */
   #inherit(): string {
     return `inherited as (
@@ -392,7 +398,10 @@ export class ExchangeStatements {
 )`;
   }
 
-  /** The CTEs that claim jobs as a batch. The server evaluates `batched` only if the jobs fit into the response. */
+  /**
+   * Defines the CTEs that claim jobs as a batch. The CTE `batched` only reads those jobs for the response, so
+   * PostgreSQL skips it if they are too large to return.
+   */
   #batch(): string {
     return `${batchDecision(this.#tables)}, batched as materialized (
   select ${CLAIMED} from ${this.#tables.queueJob} where ${rowIn(`picked where ${JOINS_BATCH}`)}

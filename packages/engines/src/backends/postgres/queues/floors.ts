@@ -3,8 +3,8 @@
  * of the index ranges that workers scan, and a scan has to visit the row of each entry.
  *
  * A periodic probe reads the `due_at` of the first live entry in each range. While probes are slow, statements start
- * their scans at these times, the floors. A job can still appear below a floor, if it is returned to the front or its
- * `add` commits late. It then waits for the next probe.
+ * their scans at these times, the floors. A job can still appear below a floor, if a release or a crash returns it to
+ * the front of the queue, or if its `add` commits late. Such a job waits for the next probe.
  */
 import { LruMap } from '@quorate/patterns/resilience';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
@@ -17,8 +17,8 @@ export interface Floors {
   readonly timed: number;
   readonly completed: number;
   /**
-   * False while dead rows make the table of batches slow to read. Scans of that table cannot use a floor, because they
-   * must not miss a batch, so claims stop making batches instead.
+   * Whether a claim may store its jobs as a batch. False while dead rows make the table of batches slow to read. A
+   * floor cannot speed up that table, because its scans must not miss any batch.
    */
   readonly allowsBatches: boolean;
 }
@@ -31,16 +31,19 @@ const SLOW_BATCHES_MS = 0.5;
 const PAUSE_FACTOR = 30;
 const PAUSE_MIN_MS = 1000;
 const PAUSE_MAX_MS = 5000;
-/** If probes fail or hang, floors are dropped after this time. */
+/** How long the floors from one probe may be used. They expire only if the following probes fail or hang. */
 const VALID_MS = 2 * PAUSE_MAX_MS;
-/** A queue is probed only after this process has claimed this many of its jobs since the last fast probe. */
+/**
+ * How many jobs of a queue this process must claim before it probes that queue, so that a quiet queue is rarely probed.
+ * The count restarts after each probe that takes less than `SLOW_MS`.
+ */
 const CLAIMED_MIN = 1000;
 const QUEUES_MAX = 1000;
 
 interface Probed {
   claimed: number;
   slowProbes: number;
-  /** Infinite while a probe is in flight. */
+  /** The earliest time of the next probe, on the monotonic clock. It is `Infinity` while a probe is in flight. */
   nextProbeAt: number;
   found?: { readonly floors: Floors; readonly at: number };
 }

@@ -13,11 +13,15 @@ export const after = (ms: string): string => `${NOW} + ${ms}::float8 * interval 
 export const epochMs = (time: string): string => `floor(extract(epoch from ${time}) * 1000)::bigint`;
 
 /**
- * A `limit` clause that hides `count` from the planner in a subquery. The planner then reads an index in order and
- * stops early. With a visible limit and a low row estimate, it might read and sort all matching rows instead.
+ * A `limit` clause that wraps `count` in a subquery, so that the planner cannot see its value. The planner then reads
+ * an index in order and stops early. With a visible limit and a low row estimate, it might read and sort all matching
+ * rows instead.
  */
 export const limit = (count: string | number): string => `limit (select ${count}::bigint)`;
-/** A condition that finds the jobs of `source` by primary key. A join could be planned as a quadratic loop. */
+/**
+ * A condition that finds the jobs of `source` by primary key. It avoids a join, for which the planner might choose a
+ * nested loop that takes quadratic time.
+ */
 export const idIn = (source: string): string => `id = any (array(select id from ${source}))`;
 export const asJson = (source: string): string => `(select coalesce(json_agg(each), '[]') from ${source} each)::text`;
 export const stateAt = (dueAt: string): string => `case when ${dueAt} > ${NOW} then 'waiting-time' else 'waiting' end`;
@@ -37,8 +41,8 @@ export const since = (floorMs: number | undefined): string =>
 
 /**
  * Defines the CTE `hints`, which inserts hints for the keys of the jobs in `changed`. A hint asks `maintain` to
- * reassign the slots of a key. Each job that has a key but no slot gets a hint that is due now. If the job is delayed
- * and its key has several slots, it gets a second hint, without a priority, that is due when the job is.
+ * reassign the slots of a key. Each job that has a key but no slot gets a hint that is due now. A delayed job whose key
+ * has several slots also gets a second hint. That hint has no priority, and is due at the job's `due_at`.
  */
 export const hintsFor = ({ queueHint }: Tables, changed: string): string => `hints as (
   insert into ${queueHint} (queue, key, due_at, priority)
@@ -60,7 +64,10 @@ export const turn = ({ queue }: Tables, condition: string): string => `turn as (
 /** The length of a nullable JSON column. */
 export const lengthOf = (column: string): string => `coalesce(octet_length(${column}::text), 0)`;
 
-/** When a job is due, given expressions for its delay and for its earliest time since the Unix epoch. */
+/**
+ * SQL for the time at which a job is due: `delayMs` from now, but not before `runAtMs`, a time in milliseconds since
+ * the Unix epoch. Both arguments are SQL expressions.
+ */
 export const dueAt = (delayMs: string, runAtMs: string): string =>
   `greatest(${after(delayMs)}, to_timestamp(${runAtMs}::float8 / 1000))`;
 

@@ -1,6 +1,6 @@
 /**
  * The SQL functions that add a job, start a run and send a signal. Each only inserts a job into an intake queue. A
- * worker does the rest through the ordinary calls, so it applies its schema, its codec and its version.
+ * worker then makes the ordinary call for that job, so the worker's schema, codec and version apply.
  */
 import { INTAKE_ID_PREFIX_LENGTH, INTAKE_PREFIX } from '../../../ports/queue-intake.ts';
 import { DEBOUNCE_KEY_PREFIX } from '../../../ports/queue-store.ts';

@@ -6,14 +6,14 @@ import { QUEUE_NAME } from './tables.ts';
 
 export const isBehindIntake = ({ behind }: OrderedQueueJob): boolean => behind !== undefined;
 
-/** The fields of a job in `$2` that {@link overtaking} reads. */
+/** Returns the fields that {@link overtaking} needs for a new job. They go into the statement's JSON parameter `$2`. */
 export const intakeFieldsOf = ({ behind }: OrderedQueueJob): object | undefined =>
   behind && { intake: behind.queue, intake_key: behind.key, intake_id: behind.idPrefix };
 
 /**
- * Defines the CTE `overtaking`: the new jobs in `$2` that would overtake work in an intake queue. A job would if its
- * queue `intake` has an unfinished job with the key `intake_key`, or with an id that starts with `intake_id`. Ids are
- * hexadecimal, so appending "g" gives the upper bound of a prefix.
+ * Defines the CTE `overtaking`: the new jobs in `$2` that would overtake work in an intake queue. A new job's field
+ * `intake` names that queue. The job is selected if that queue has an unfinished job whose key is `intake_key`, or
+ * whose id starts with `intake_id`. Ids are hexadecimal, so appending "g" gives the upper bound of a prefix.
  */
 export const overtaking = (tables: Tables): string => `overtaking as materialized (
   select id from json_to_recordset($2::text::json) as jobs (id text, intake text, intake_key text, intake_id text)

@@ -1,4 +1,4 @@
-/** The index of jobs in PostgreSQL. `sql/job-index.ts` describes it. */
+/** The PostgreSQL index by which jobs are found by search term or phase. `sql/job-index.ts` describes it. */
 import type { JobIndexRange, JobIndexSearch, JobPhase, UnindexedJob } from '../../../ports/job-index.ts';
 import { columnsOf, termPrefixOf, termRangeOf } from '../../sql/job-index.ts';
 import { endingIn, isCancelled, positionIn, termsText } from '../../support/queues/job-index.ts';

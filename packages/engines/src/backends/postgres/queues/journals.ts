@@ -2,8 +2,8 @@
  * Journals, inboxes and outputs in PostgreSQL. Their records share one table, and a trigger deletes them with their
  * job. The last record of a journal or an output is never dropped.
  *
- * The length of an inbox and the totals of its signals are in its job's row, so that the row's lock orders a message
- * against the settlement that would otherwise miss it.
+ * A job's row holds the length of its inbox and the totals of its signals. Posting a message and settling the job
+ * therefore lock the same row, so a settlement cannot miss a concurrent message.
  */
 
 import type { JobCondition } from '../../../ports/job-condition.ts';
@@ -38,18 +38,21 @@ import {
 import { listIn } from './rows.ts';
 import { HAS_SLOT, TURN } from './tables.ts';
 
-/** JSON text cannot contain this character, so records are passed in one parameter without being escaped. */
+/**
+ * Separates the records that are passed in one parameter. The records need no escaping, because JSON text cannot
+ * contain this character.
+ */
 const SEPARATOR = '\u0001';
 
-/** Followed by a queue's name, this is the topic on which new records of its outputs are announced. */
+/** The prefix of the topic on which a queue's new output records are announced. The queue's name follows it. */
 export const OUTPUTS = '\u0001emitted ';
 
 export interface JournalQueries {
   /** Sends a worker's rare statements. */
   readonly worker: Query;
   /**
-   * Sends a worker's frequent statements, prepared if possible. Otherwise, planning them would take most of the time of
-   * a workflow run.
+   * Sends a worker's frequent statements, as prepared statements if possible. Without preparation, a workflow run would
+   * spend most of its time waiting for the server to plan them.
    */
   readonly workerBatch: BatchQuery;
   readonly applicationBatch: BatchQuery;
@@ -105,9 +108,9 @@ export class PostgresJournals {
    * Appends a journal record in an application's transaction. Returns whether it was stored.
    *
    * The write requires that the previous journal record and the message `lastRead` exist. Above `read committed`, the
-   * transaction misses them if they were written after its snapshot. They are then checked on another connection, and
-   * the write is repeated without the check. No failover can lose them in between, because it would end the
-   * transaction.
+   * transaction cannot see records written after its snapshot. This method then looks for both records on another
+   * connection, and repeats the write without the check. A failover cannot lose the records in between, because a
+   * failover would also end the transaction.
    */
   async appendWithin(query: Query, queue: string, write: JournalWrite, idleMaxMs: number): Promise<boolean> {
     const { queueJob } = this.#tables;
@@ -282,8 +285,8 @@ select id, 'locked', null from ${queueJob} where ${ids} and id not in (select id
   }
 
   /**
-   * The statement of `load`. The column `n` of each row is the number of its read, from 1. An extra row with `-n` says
-   * that the read's `keyQueue` has no unfinished job whose key is the read's `id`.
+   * The statement of `load`. The column `n` of each row is the number of its read, from 1. If a read's `keyQueue` has
+   * no unfinished job whose key is the read's `id`, the result has an extra row whose `n` is that number negated.
    */
   #loading(): string {
     const { queueList } = this.#tables;

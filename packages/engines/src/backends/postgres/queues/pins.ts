@@ -21,8 +21,9 @@ export const IS_PINNED: string = `(${GIVEN} -> id -> 'isPinned' is not null)`;
 const USES_SNAPSHOTS = `current_setting('default_transaction_isolation') not like 'read%'`;
 
 /**
- * The statement that pins the claim in `$2`. `$3` is its TTL, and `$4` the longest time for which it can be extended.
- * `$5` forces the pin, even if the default isolation level does not need it.
+ * The statement that pins the claim in `$2`, so that renewals no longer update the job's row. `$3` is the claim's TTL,
+ * and `$4` the longest time for which the claim can be extended. If `$5` is false, the claim is pinned only if the
+ * default isolation level is `repeatable read` or `serializable`.
  */
 export const pinStatement = (tables: Tables): string => `with pinned as (
   update ${tables.queueJob} set due_at = ${after('$4')}, ${keptRunning(tables)}
@@ -31,15 +32,15 @@ export const pinStatement = (tables: Tables): string => `with pinned as (
   insert into ${tables.queueHint} (queue, key, due_at) select $1::text, ${PIN_KEY}, ${after('$3')} from pinned
 ) select exists (select from pinned) as pinned, ${USES_SNAPSHOTS} as needed`;
 
-/** The CTE of `extend` that renews pinned claims, by moving the due time of their hints. */
+/** The CTE of `extend` that renews pinned claims. It moves the due time of each claim's row in `queueHint`. */
 export const pinRenewal = ({ queueJob, queueHint }: Tables): string => `pins as (
   update ${queueHint} set due_at = ${after('$3')}
   where queue = $1 and key = any (array(select ${PIN_KEY} from ${queueJob} where ${FENCED} and ${IS_PINNED}))
 )`;
 
 /**
- * The statement that expires the pinned claims whose hints are due, and deletes those hints. It skips a locked job, and
- * keeps its hint for a later call.
+ * The statement that expires each pinned claim whose row in `queueHint` is due, and deletes that row. If a job is
+ * locked, the statement skips it, and keeps its row in `queueHint` for a later call.
  */
 export function pinExpiry({ queueJob, queueHint }: Tables): string {
   const held = `${queueJob} where id = any (array(select substr(key, ${PREFIX.length + 1}, 24) from due)) and ${IN_QUEUE}

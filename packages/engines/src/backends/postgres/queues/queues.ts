@@ -85,8 +85,10 @@ export interface PostgresQueueOptions {
 const LOCK_TIMEOUT_MS = 50;
 const BATCH_LOCK_TIMEOUT_MS = 2000;
 /**
- * The most jobs for which the response of an `add` is sure to fit into the socket's buffer. The response has an id for
- * each duplicate. A larger `add` may set a TCP timeout, for the reason given in `locked-response.ts`.
+ * The largest number of jobs in an `add` whose response is sure to fit into the socket's buffer. The response grows by
+ * one id for each job that is a duplicate. The server keeps its locks until it has written the whole response (see
+ * `locked-response.ts`). So a larger `add` that may have duplicates sets a TCP timeout, unless it is in the
+ * application's transaction.
  */
 const TWINS_IN_BUFFER_MAX = 1500;
 
@@ -108,7 +110,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
   /** Sends the statements of the application's calls. */
   readonly #query: Query;
   readonly #mergedQuery: Query;
-  /** Sends the statements of workers, which can use the reserved connection. */
+  /** Sends the statements of workers. These statements may use the reserved connection. */
   readonly #workerQuery: Query;
   /** Sends frequent statements, prepared if possible, because planning them takes as long as running them. */
   readonly #batchQuery: BatchQuery;
@@ -159,7 +161,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     if (!isNull(row?.['overtaking'])) throw new IntakeAheadError(listIn<string>(row?.['overtaking']));
     if (row?.['stopping'] === true) throw jobStopping();
     if (!isNull(row?.['used'])) throw new UsedIdsError(new Map(listIn<[string, string]>(row?.['used'])));
-    // `addPlain` returns no row if an earlier attempt of this request has already added the job.
+    // `row` is undefined if the statement was `addPlain` and an earlier attempt of this request has added the job.
     if (tx === undefined) this.#wakeups.wrote(queue, row ?? { notified: false });
     else this.#wakeups.notifyAfterTransaction(queue);
     if (!jobs.some(mayCollide)) return jobs.map(({ id }) => id);
@@ -172,8 +174,8 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
 
   #insert(queue: string, jobs: readonly NewQueueJob[], [statement, values = []]: Parameters<Query>): ReturnType<Query> {
     const notifying = `${statement}, ${notifiedColumn(this.#tables, { topic: '$1', at: values.length + 1 })}`;
-    // `#batchQuery` uses the number of lookups to decide whether a cached plan is safe. A statement that looks for
-    // neither duplicates nor intake jobs reads no table, so it counts as 0 however many jobs it adds.
+    // `#batchQuery` takes the number of jobs for which the statement searches a table, and decides from it whether a
+    // cached plan is safe. A statement that looks for neither duplicates nor intake jobs searches no table, so pass 0.
     const query = this.#batchQuery(jobs.some(mayCollide) || jobs.some(isBehindIntake) ? jobs.length : 0);
     return untilUnlocked(this.#env, 'PostgreSQL', () =>
       query(notifying, [...values, ...this.#wakeups.parametersFor(queue)]).catch((error: unknown) =>

@@ -1,4 +1,4 @@
-/** The statements that read job queues, in the conventions of `statements.ts`. */
+/** The statements that read job queues. The conventions at the top of `statements.ts` also apply here. */
 import type { FinishRange, QueueJobState } from '../../../ports/queue-store.ts';
 import { CLAIM_MAX_BYTES } from '../../support/queues/queue-limits.ts';
 import { isFinished } from '../../support/queues/queue-stages.ts';
@@ -69,8 +69,9 @@ export class ReadingStatements {
   }
 
   /**
-   * The statement that lists one page of jobs. `$2` is the limit. With a cursor, the page starts in `cursorState`,
-   * after the rank `$3`, the `due_at` `$4` and the `seq` `$5`. The column `more` says whether jobs follow the page.
+   * The statement that lists one page of jobs. `$2` is the limit. With a cursor, the page starts in the stored state
+   * `cursorState`, after the job with (rank, `due_at`, `seq`) = (`$3`, `$4`, `$5`). The column `more` says whether jobs
+   * follow the page.
    */
   list(
     state: QueueJobState,
@@ -129,8 +130,8 @@ export class ReadingStatements {
   }
 
   /**
-   * The statement for how long the longest-waiting job has been due. It skips through the index, and reads only the
-   * first job of each version and priority.
+   * The statement that returns how long the longest-waiting job has been due, in milliseconds. It skips through the
+   * index, and reads only the first job of each version and priority.
    */
   waitingMs(): string {
     const job = this.#tables.queueJob;

@@ -1,4 +1,4 @@
-/** Converts jobs and settlements to the parameters of the statements, and their rows back. */
+/** Converts jobs and settlements to SQL parameters, and converts result rows to jobs. */
 import type { JobPhase } from '../../../ports/job-index.ts';
 import type { JobRestart } from '../../../ports/journal-store.ts';
 import type {

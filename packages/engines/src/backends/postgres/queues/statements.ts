@@ -6,7 +6,8 @@
  * a hint for that key. The hint commits together with the change, so `maintain` misses no key, and adding a job locks
  * nothing.
  *
- * The statements that make and end claims are in `exchange.ts`. They can pass a used slot directly to an heir.
+ * The statements that make and end claims are in `exchange.ts`. When a job with an ordered key finishes, they can pass
+ * its slot directly to the key's next job, without `maintain`.
  */
 
 import type { EndedJobState, FinishedJobState, QueueRetention } from '../../../ports/queue-store.ts';
@@ -70,7 +71,10 @@ const IS_UNBATCHED = idIn('locked where id not in (table batched)');
 const REDRIVEN = `state = case when key is null or keeps_slot then 'waiting' else 'waiting-key' end, keeps_slot = false,
     due_at = ${NOW}, attempt = 0, crashes = 0`;
 
-/** The assignments that end an expired claim. The job returns to the front, or is cancelled if that was requested. */
+/**
+ * The assignments that end an expired claim. The job waits again, and is due from the time at which it was added, so it
+ * goes ahead of newer jobs. If its cancellation was requested, it is cancelled instead.
+ */
 const RECOVERED = `crashes = crashes + 1, state = case when cancelling then 'cancelled' else 'waiting' end,
     due_at = case when cancelling then ${NOW} else added_at end`;
 
@@ -135,7 +139,8 @@ values ($1, $2, $3::int, $4::text::json, $5::text::json, octet_length($4::text),
     ${ifReplaced('due_at', twinDueAt)}, ${ifReplaced('state', twinState)}`
       : 'order by n on conflict (id) do nothing';
     const isNew = `(select 1 from ${job} where id = jobs.id) is null`;
-    // Counting `freed` makes the server delete the cancelled jobs before it inserts their replacements.
+    // The CTE `freed` (see `#freeIds`) deletes the cancelled jobs. The condition on its count is always true. It only
+    // makes the server run that delete before it inserts the new jobs with the same ids.
     const isWanted = replacesCancelled
       ? `(${isNew} or id in (select id from former)) and not ${IS_STOPPING} and (select count(*) from freed) >= 0`
       : isNew;
@@ -179,7 +184,7 @@ select ${mayCollide ? TWIN_IDS : 'null'} as twins,
 
   /**
    * The CTEs that delete the cancelled jobs whose ids new jobs reuse (`replacesCancelled`). They delete nothing if one
-   * of those jobs is still running after its cancellation was requested.
+   * of these ids belongs to a job that has been asked to stop but is still running.
    *
    * Above `read committed`, the snapshot may show a job as unfinished although it has been cancelled since. The new job
    * would then be dropped as a duplicate. To prevent that, the CTE `changed` locks the rows that may have changed,
@@ -211,8 +216,9 @@ select ${mayCollide ? TWIN_IDS : 'null'} as twins,
   }
 
   /**
-   * Restores the dedupe keys of released jobs. `$2` has the key for each job id. The statement fails if another session
-   * concurrently adds a job with one of these keys.
+   * Restores the dedupe keys that jobs lost when they were claimed, after a worker has released those jobs. `$2` maps
+   * each job id to its dedupe key. The statement fails if another session concurrently adds a job with one of these
+   * keys.
    */
   restoreDedupeKeys(lockTimeoutMs: number): string {
     const job = this.#tables.queueJob;
@@ -248,7 +254,8 @@ select ${mayCollide ? TWIN_IDS : 'null'} as twins,
 
   /**
    * The statement that renews claims. It skips locked rows, so that one handler's open transaction cannot block the
-   * renewal of the other jobs. The weaker lock that `appendOutput` takes does not make it skip a row.
+   * renewal of the other jobs. A row that only `appendOutput` has locked is still renewed, because a `for key share`
+   * lock does not conflict with this statement.
    */
   extend(hasPins: boolean): string {
     const job = this.#tables.queueJob;
@@ -305,9 +312,10 @@ select (select cardinality(outdated.ids) >= least(${MAINTAIN_MAX}, cardinality(a
   }
 
   /**
-   * SQL for the first job ids of the array `ids` in `source`, as many as one statement may delete. A job's journal,
-   * inbox and output are deleted with it, so the result ends once those add up to about `DELETED_ROWS_MAX` records.
-   * Only jobs with `terms` have such lists. If the queue has no such job, the result is all of `ids`.
+   * SQL that shortens the array `ids` in `source` to the jobs that one statement may delete. Deleting a job also
+   * deletes the records of its journal, inbox and output. The array is cut where those records add up to about
+   * `DELETED_ROWS_MAX`. Only the jobs of workflows have such records, and these jobs also have search terms. So `ids`
+   * is not cut if no job in the queue has search terms.
    */
   #affordable(source: string): string {
     const { queueJob, queueList } = this.#tables;
@@ -325,7 +333,8 @@ select (select cardinality(outdated.ids) >= least(${MAINTAIN_MAX}, cardinality(a
    * queue's epoch (see `turn`), so the count of used slots cannot miss a concurrent assignment.
    *
    * If the next job in a key's line is locked, the key gets a new hint for a later call. One call handles the oldest
-   * `MAINTAIN_MAX` hints. If it reaches that limit, it also handles up to as many hints of a higher priority.
+   * `MAINTAIN_MAX` hints. If it reaches that limit, it also handles up to `MAINTAIN_MAX` hints whose priority is above
+   * the lowest priority among those oldest hints.
    */
   #assignSlots(floors: Floors | undefined): string {
     const { queueJob: job, queueHint: hint } = this.#tables;
@@ -429,7 +438,7 @@ select (select cardinality(outdated.ids) >= least(${MAINTAIN_MAX}, cardinality(a
     return this.#deleting(`id = any (${this.#affordable(source)}::text[])`);
   }
 
-  /** Deletes those of the jobs `$2` that have finished or expired, or only those in `state`. */
+  /** Deletes the jobs listed in `$2` that are in `state`. Without `state`, it deletes the finished and expired ones. */
   delete(state: FinishedJobState | undefined, hasCondition: boolean): string {
     return this.#deleting(
       `${IDS} and state ${state === undefined ? `< 'running'` : `= '${state}'`}${andMeets(hasCondition, 3)}`,

@@ -26,7 +26,10 @@ export const SUSPECT_RANK = 2000;
 /** SQL for the sort key of claimable jobs within one version: higher priorities first, and suspects last. */
 export const URGENCY: string = `(case when crashes >= 2 then ${SUSPECT_RANK} else -priority end)`;
 
-/** Sorts claimable jobs by version and urgency, ahead of `due_at` in the main index. It is 0 in all other states. */
+/**
+ * SQL for the sort key that precedes `due_at` in the main index. It orders claimable jobs by version, and then by
+ * `URGENCY`. It is 0 for a job whose state is not `waiting`.
+ */
 export const RANK: string = `(case when state <> 'waiting' then 0 else version * ${VERSION_STEP} + ${URGENCY} end)`;
 
 /**
@@ -48,7 +51,10 @@ export const USES_SLOT: string = `(${HAS_SLOT} or keeps_slot)`;
  */
 export const QUEUE_NAME = `(queue || '')`;
 
-/** The `JobPhase` of a job that has `terms`. The column `ending` is set if the job was cancelled with a result. */
+/**
+ * SQL for a job's `JobPhase`, which is indexed only for jobs with search terms (the column `terms`). The column
+ * `ending` is set if the job was cancelled with a result.
+ */
 export const PHASE = `(case when state >= 'running' then 'open' when state = 'cancelled' then coalesce(ending, 'terminated') else state end)`;
 
 /** The sort key of the index of search terms. A term is stored as a `record` of the list `term`. */
@@ -122,8 +128,10 @@ export const queuePriorityIndex = (tables: Tables): MigrationStep =>
 
 /**
  * Adds the columns and indexes for versions, expired jobs, dead letters that keep their slot, the counters of inboxes,
- * the priorities of hints, and the index of runs. The indexes `order` and `holder` replace `state` and `slot`, which
- * version 4 of the schema used to create.
+ * the priorities of hints, and the index of runs.
+ *
+ * It also replaces two indexes that version 4 of the schema used to create: `quorate_queue_job_state` with
+ * `quorate_queue_job_order`, and `quorate_queue_job_slot` with `quorate_queue_job_holder`.
  */
 export const queueVersionSchema = ({ queueJob, queueList, queueHint }: Tables): MigrationStep[] => [
   columns(
@@ -150,13 +158,14 @@ export const queueVersionSchema = ({ queueJob, queueList, queueHint }: Tables): 
   index('quorate_queue_job_holder', queueJob, `(key, ${QUEUE_NAME}) where key is not null and ${USES_SLOT}`),
   index('quorate_queue_job_phase', queueJob, `(${QUEUE_NAME}, ${PHASE}, added_at, seq) where terms is not null`),
   index('quorate_queue_list_term', queueList, `(${TERM_KEY}) where list = 'term'`),
-  // A foreign key would run a query for each deleted job and for each inserted record. A trigger replaces it.
+  // A foreign key would run a query for each deleted job and for each inserted record. Instead, a trigger deletes a
+  // job's records together with the job.
   droppedForeignKeys(queueList),
 ];
 
 /**
- * Adds the index of dead letters by key. It also frees the slots held by dead letters in intake queues, which kept
- * their slots in earlier releases.
+ * Adds the index of dead letters by key. It also frees the slots that dead letters hold in intake queues. Earlier
+ * releases let those dead letters keep their slots.
  */
 export const queueDeadLetterSchema = ({ queueJob, queueHint }: Tables): MigrationStep[] => [
   index('quorate_queue_job_dead', queueJob, `(key, ${QUEUE_NAME}, seq) where state = 'dead' and key is not null`),

@@ -90,8 +90,9 @@ export async function addJobs(table: JobTable, specs: readonly NewQueueJob[], ba
     table.load(idsToAdmit(specs)),
     specs.length === 1 ? readCandidates(table) : [],
   ]);
-  // `earlier` is the batch of a previous attempt of this call, which this retry must finish. `admit` would throw if one
-  // of the batch's jobs has started and been cancelled since then. So on a retry, such jobs are not passed to `admit`.
+  // If `earlier` is set, a previous attempt of this call has stored a batch, and this retry must finish it. One of its
+  // jobs may have started and been cancelled meanwhile (`isStopping`). `admit` throws for such a job, so a retry leaves
+  // those jobs out.
   const existing = former.map(({ job }) => job).filter((job) => earlier === undefined || !isStopping(job));
   const replaced = new Set(admit(specs, existing));
   if (earlier === undefined && backlog.count + specs.length > backlogMax)
@@ -246,8 +247,8 @@ async function insert(
       { wakes: true, also: ({ id }) => [directory.put(`data/${id}`, replacing.get(id)!.data)] },
     );
     for (const { id } of replaced) replacing.delete(id);
-    // The entries left in `replacing` were to update existing jobs that have started meanwhile. They no longer count as
-    // duplicates, and the next iteration inserts them as new jobs.
+    // Each entry left in `replacing` is a debounced job whose twin has started meanwhile, and so could not be updated.
+    // Such a job no longer counts as a duplicate, and the next iteration inserts it as a new job.
     for (const { job } of replacing.values()) twins.delete(job.id);
     left = [...unbundled, ...replacing.values()].map((addition) => insertion(table, addition));
   }

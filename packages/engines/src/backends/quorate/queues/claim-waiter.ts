@@ -109,8 +109,9 @@ export class QuorateClaimWaiter implements ClaimWaiter {
   }
 
   /**
-   * Stores a waiting claim in the cluster, and renews it until the wait is aborted or a renewal fails or finds
-   * claimable jobs. It then deletes the claim and ends the wait, unless a handover or a wake-up has already ended it.
+   * Stores a waiting claim in the cluster, and renews it periodically. Renewing stops when the wait is aborted, when a
+   * renewal fails, or when a renewal finds claimable jobs. This method then deletes the claim and ends the wait, unless
+   * a handover or a wake-up has already ended the wait.
    */
   async #stay(wait: Wait): Promise<void> {
     const { request, key, signal, over } = wait;
@@ -139,8 +140,10 @@ export class QuorateClaimWaiter implements ClaimWaiter {
   }
 
   /**
-   * Renews a waiting claim. Returns false if the claim is no longer stored, or if a job is claimable. It must look for
-   * such jobs, because a worker that makes a job claimable writes no wake-up if it expects to claim the job itself.
+   * Renews a waiting claim. Returns false if the claim is no longer stored, or if a job is claimable.
+   *
+   * The scan for claimable jobs is needed because some jobs cause no wake-up. A worker that makes a job claimable
+   * writes no wake-up if it expects to claim that job itself.
    */
   async #renew(wait: Wait): Promise<boolean> {
     const table = this.#table;

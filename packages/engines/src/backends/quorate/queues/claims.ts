@@ -73,8 +73,8 @@ export async function settle(
 }
 
 /**
- * Restores the dedupe key of a released job. A conflict is not retried, because it means that the job has started or
- * that another job has the key.
+ * Restores the dedupe key of a released job. If the conditional write fails, the job has started again or another job
+ * has the key, so the write is not retried.
  */
 async function restoreDedupeKey(table: JobTable, id: string, key: string): Promise<void> {
   const onlyIf = [table.directory.isAt(dedupeKey(key), 0)];
@@ -86,7 +86,7 @@ export async function claimJobs(table: JobTable, claim: QueueClaimRequest): Prom
   return held.length > 0 ? held : claimNext(table, claim);
 }
 
-/** Renews and returns the jobs that an earlier attempt of this request has claimed. */
+/** Finds the jobs that an earlier attempt of this request has claimed, renews their claims, and returns the jobs. */
 export async function reclaim(table: JobTable, { claimId, ttlMs }: QueueClaimRequest): Promise<Claim[]> {
   const prefix = stagePrefix('running');
   const ids: string[] = [];
@@ -100,9 +100,11 @@ export async function reclaim(table: JobTable, { claimId, ttlMs }: QueueClaimReq
 }
 
 /**
- * Returns as `room` how many jobs may be claimed without exceeding `runningMax`. Every claim with a `runningMax` writes
- * the key `claims`, whose revision is read before the running jobs are counted and returned as `epoch`. The caller must
- * claim only if that revision is unchanged, which proves that the count is not too low.
+ * Returns `room`, the number of jobs that may be claimed without exceeding `runningMax`. With a `runningMax`, it also
+ * returns `epoch`, the revision that the key `claims` had before the running jobs were counted.
+ *
+ * The caller must claim only if that revision is unchanged. Every claim with a `runningMax` writes the key, so an
+ * unchanged revision proves that the count is not too low.
  */
 async function roomFor(
   table: JobTable,
@@ -122,8 +124,8 @@ async function claimNext(table: JobTable, claim: QueueClaimRequest): Promise<Cla
     const spans = versionSpans(claim.versions);
     const [suspects, ready] = await Promise.all([
       claim.acceptsSuspect ? scanClaimable(table, 'suspect', spans, 1) : undefined,
-      // With `runningMax`, `epoch` is set and no claim id is passed, so `chooseReady` ignores reservations. Only one of
-      // several concurrent claims can succeed then, and it should get the first ready jobs.
+      // With `runningMax`, `epoch` is set, and only one of several concurrent claims can succeed. That claim should get
+      // the first ready jobs, so omit the claim id, which makes `chooseReady` ignore reservations.
       chooseReady(table, spans, limit, epoch === undefined ? claim.claimId : undefined),
     ]);
     if (ready === undefined) return [];
@@ -164,8 +166,8 @@ async function claimChosen(table: JobTable, claim: QueueClaimRequest, chosen: Ch
   for (const stored of won) table.running.add(stored);
   const waits = new Map(jobs.map(({ job }) => [job.id, table.now - job.due]));
   const claims = won.map(({ job }): Claim => ({ job, data: copies.get(job.id)?.data, waitedMs: waits.get(job.id) }));
-  // A job that was taken from the copy in its index entry may have lost only because that copy is outdated. Every later
-  // claim would fail in the same way, so these jobs are read from their records and tried again.
+  // If a job was loaded from the copy in its index entry, its write may have failed only because that copy is outdated.
+  // Every later claim would fail in the same way, so read these jobs from their records and try again.
   const again = lost.filter((id) => copies.has(id));
   if (again.length === 0) return claims;
   claims.push(...(await claimChosen(table, claim, { ...chosen, ids: again, copies: new Map(), release: [] })));
@@ -189,7 +191,8 @@ async function readLists({ directory }: JobTable, { job, last }: Claim): Promise
 }
 
 /**
- * Reads the payloads that are still missing, and the last journal and inbox records if the request has a `keyQueue`.
+ * Returns the claimed jobs with their payloads, reading each payload that `claims` lacks. If `request.keyQueue` is set,
+ * each job also gets `lists`, the last records of its journal and inbox.
  */
 export async function withPayloads(
   table: JobTable,

@@ -48,8 +48,8 @@ export function copyOf(job: Job, data: string): string | undefined {
 }
 
 /**
- * Decodes the copy of a job from its `ready` index entry. The job may have changed since the copy was written. Returns
- * undefined if the entry has no copy and is not part of a bundle.
+ * Decodes the copy of a job from its `ready` index entry. The job may have changed since the copy was written. If the
+ * entry has no copy, this returns `bundled`, which is undefined unless the job is in a bundle.
  */
 export function copiedIn({ key, value, revision, bundled }: IndexEntry): CopiedJob | undefined {
   if (value === '') return bundled;

@@ -6,8 +6,8 @@ import { asked, bytes, type Compare, type Operation, type QuorateClient, type Re
 const REQUEST_MAX_BYTES = 1_400_000;
 const OVERHEAD_BYTES = 16;
 /**
- * The most changes that `commit` puts into one nested transaction, called a group. The cluster allows a transaction 128
- * operations, counted together with those of a transaction nested in it. So a large request needs several groups.
+ * The most changes that `commit` wraps in one nested transaction. The cluster allows 128 operations in a transaction,
+ * including those of a transaction nested in it. So `commit` spreads a large request over several nested transactions.
  */
 const GROUP_MAX = 50;
 const CHANGES_MAX = 500;
@@ -162,7 +162,7 @@ export class Directory {
     for await (const _ of this.values(key, revision, signal)) yield;
   }
 
-  /** Like `changes`, but yields the values that were written since the previous yield. */
+  /** Watches the keys that start with `key`, and yields the new values for each batch of changes after `revision`. */
   async *values(key: string, revision: number, signal: AbortSignal): AsyncGenerator<string[], void> {
     for await (const entries of this.entries(key, revision, signal)) yield entries.map(({ value }) => value);
   }

@@ -55,18 +55,18 @@ export interface Handover {
   /** The payload of a new job. */
   readonly data?: string | undefined;
   /**
-   * `previous` is set if an inbox message has woken a suspended workflow run. It is the revision of the job's record
-   * before the handover. `message` is that message, unless it is too long to include.
+   * The revision of the job's record before the handover. Set if an inbox message has woken a suspended workflow run.
    */
   readonly previous?: number | undefined;
+  /** The inbox message that has woken the run, unless it is too long to include. */
   readonly message?: string | undefined;
 }
 
 export const waitingKey = (now: number, claimId: string): string => WAITING + timeKey(now) + claimId;
 
 /**
- * Reads the waiting claims of idle workers, the most recent first. It omits those that have expired, or that have
- * missed a wake-up which another of them has seen.
+ * Reads the waiting claims of idle workers, the most recent first. It omits expired claims. It also omits a claim whose
+ * `wake` revision is lower than another claim's, because a write of the key `wake` has invalidated it.
  */
 export async function readCandidates(table: JobTable): Promise<Candidate[]> {
   const { entries } = await table.directory.scan(WAITING, { limit: CANDIDATES_MAX, isReversed: true });

@@ -1,6 +1,6 @@
 /**
- * The index by which workflow runs are searched. `indexOf` in `layout.ts` includes its keys, so they change atomically
- * with their job.
+ * The search index of workflow runs. `indexOf` in layout.ts returns the keys of this index together with a job's other
+ * index keys, so one atomic write changes both the job and the index.
  */
 import type { JobIndexSearch, JobPhase, UnindexedJob } from '../../../ports/job-index.ts';
 import { indexed } from '../../queue-model/job-index.ts';

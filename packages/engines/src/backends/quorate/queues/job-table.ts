@@ -32,8 +32,8 @@ export interface UpdateOptions {
   /** Whether idle workers should look for jobs afterwards. */
   readonly wakes: boolean;
   /**
-   * Set it if the transition does not use `at.position`, because it moves no job behind others. `update` then skips
-   * reading the cluster's revision, from which new positions are computed.
+   * Set this if the transition never uses `at.position`, the sort position that puts a job behind all others. `update`
+   * then skips reading the cluster's revision, from which that position is computed.
    */
   readonly keepsOrder?: boolean;
   /** Further writes that belong to the change of a job. */
@@ -88,8 +88,8 @@ export class JobTable {
   }
 
   /**
-   * Reads jobs in the order of `ids`, omitting those that do not exist. Each job comes with `at`, the time and the new
-   * sort position to use when changing it.
+   * Reads jobs in the order of `ids`, omitting those that do not exist. Each result includes `at`, the `Moment` to pass
+   * to a `Transition`. It has the current time and a new sort position for the job.
    *
    * @param known Returns a record to use instead of reading it. If that record is outdated, a later compare-and-set of
    * the job fails.

@@ -12,7 +12,7 @@ import type { Bundle, LoadedJob } from './stored-job.ts';
 /** The change of one job. */
 export interface Edit {
   readonly before: LoadedJob;
-  /** Undefined deletes the job. */
+  /** The job after the change, or undefined to delete the job. */
   readonly after: Job | undefined;
   /** Further writes for the job, such as those of its payload, result or journal. */
   readonly also: readonly Operation[];
@@ -81,7 +81,10 @@ export function changeOf(directory: Directory, { before, after, also }: Edit, on
 /** For each job of a bundle, its edit if it has one. */
 type BundleEdits = readonly (Edit | undefined)[];
 
-/** Plans edits that keep a bundle intact. Returns undefined if its jobs can no longer share a record afterwards. */
+/**
+ * Plans a write that applies the edits without splitting the bundle. Returns undefined if the edited jobs can no longer
+ * share a record.
+ */
 function keeping(
   directory: Directory,
   before: Bundle,
@@ -140,8 +143,8 @@ export function planEdits(directory: Directory, edits: readonly Edit[], onlyIf: 
     if (own.some((each) => each !== undefined && each.before.revision !== revision)) continue;
     const conditions = [directory.isAt(bundleKey(id), revision), ...onlyIf];
     const plan = keeping(directory, bundle, own, conditions) ?? splitting(directory, bundle, own, conditions);
-    // If the edits exceed one request, as with large results, the bundle is only split. The caller's retry then writes
-    // the jobs one by one.
+    // If the edits do not fit into one request, as with large results, split the bundle without applying them. The
+    // caller's retry then writes the jobs one by one.
     plans.push(fitsInRequest(plan.change) ? plan : splitting(directory, bundle, [], conditions));
   }
   return plans;

@@ -40,9 +40,12 @@ export const recordKey = (id: string, list: JournalRead['list'], position: numbe
   prefixOf(id, list) + positionKey(position);
 
 /**
- * Returns a lookup of the job records that this process has cached. It finds a record only if the job's write appends
- * exactly at the end of `list`. Any other write, such as a retry, stores nothing, so no compare-and-set would detect an
- * outdated record. The caller reads such a job from the cluster instead.
+ * Returns a function that looks up a job's record in this process's cache, to save a read before appending to `list`.
+ * The function returns undefined unless the cached length of `list` equals the position of the job's write. The caller
+ * then reads the job from the cluster.
+ *
+ * If the two differ, as they do for a retry, the cached record would make the caller skip the write. No compare-and-set
+ * would be sent, so an outdated record would go unnoticed.
  */
 function remembered(
   { running }: JobTable,
@@ -94,7 +97,10 @@ export async function appendOutput(table: JobTable, writes: readonly OutputWrite
   return writes.map(({ id }) => accepted.has(id));
 }
 
-/** Returns the further writes for a run that restarts: its new payload, and the deletion of its old records. */
+/**
+ * Returns the writes that a restart adds to a run's settlement. They replace the run's payload, and delete the journal
+ * and inbox records of earlier generations.
+ */
 export const restarting = ({ directory }: JobTable, id: string, restart: JobRestart): Operation[] => [
   directory.put(`data/${id}`, restart.data),
   directory.deleteBefore(prefixOf(id, 'journal'), positionKey(restart.journalFrom)),

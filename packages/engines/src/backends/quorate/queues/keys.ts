@@ -19,9 +19,9 @@ const CURSOR = /^([0-2])\/([\da-f]+)$/;
 const PAGE = 1000;
 
 /**
- * Two indexes that earlier releases did not write. They list, by job key, the delayed jobs of unordered keys and the
- * dead letters. `indexEarlierJobs` fills each index on first use, and then writes the key `marker` to record that it is
- * complete.
+ * Two indexes that earlier releases did not write. Both list jobs by their key: `delayed` has the delayed jobs of
+ * unordered keys, and `dead` has the dead letters. When an index is first used, `indexEarlierJobs` adds the existing
+ * jobs to it. It then writes the cluster key named by `marker`, to record that the index is complete.
  */
 const LATE_INDEXES = {
   delayed: { marker: IDLE_INDEXED, keyOf: (job: Job) => isIdle(job) && idlePrefix(job.key!) + job.id },

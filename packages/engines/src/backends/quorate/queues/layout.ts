@@ -9,17 +9,18 @@
  * - `list/<id>/`: the records of a job's journal, inbox and output.
  * - The index keys of {@link indexOf}. They change in the same transaction as their job. The index entry of a new ready
  *   job may hold a copy of the job, which `copies.ts` describes.
- * - `hint/<rank of priority><position><id>`: asks `maintain` to reassign the slots of a job key, which is its value.
+ * - `hint/<rank of priority><position><id>`: its value is a job key, whose slots `maintain` should reassign.
  * - `epoch`: written with each assignment of slots, so that only one succeeds at a time.
  * - `claims`: written with each claim that has a `runningMax`, for the same reason.
  * - `reserved/<claim id>`: the ready jobs that a worker is about to claim. The key `reserved/` itself is written with
  *   each reservation. Reservations are only advice. See `reservations.ts`.
- * - `ended`: written when jobs may have finished, with their ids unless they are many. Callers of `result()` watch it.
+ * - `ended`: written when jobs may have finished. Its value lists their ids, or is empty if there are too many.
+ *   Callers of `result()` watch it.
  * - `ended/<id>`: announces the small result of a run to those callers. It is written and deleted with the result.
  * - `emitted`: written with each record of an output. Readers watch it.
  * - `wake`: written when jobs may have become claimable. Idle workers watch it.
- * - `waiting/<time><claim id>`, `wake/handed`: the claims of idle workers, and the last job that one has received. See
- *   `handovers.ts`.
+ * - `waiting/<time><claim id>`, `wake/handed`: the claims of idle workers, and the last job that was handed to such a
+ *   claim. See `handovers.ts`.
  * - `paused`: exists while the queue is paused.
  * - `batch/<id>`, `chunk/<id>/<position>`: an `add` that needs several requests.
  */
@@ -53,7 +54,7 @@ export const ifShort = (text: string): string | undefined => (text.length <= HAN
 /**
  * Returns a job's sort position. `revision` is a cluster revision that the caller read before storing the job, and
  * `index` orders the jobs of one request. The job therefore sorts after all jobs whose writes were acknowledged before
- * that read. A shared counter would make all writers conflict.
+ * that read. Positions do not come from a shared counter, because all writers would conflict on it.
  */
 export const positionOf = (revision: number, index: number): string => hex(revision, 14) + hex(index, 4);
 
@@ -63,10 +64,13 @@ export const timeIn = (key: string): number =>
 
 export const idIn = (key: string): string => key.slice(-ID_LENGTH);
 
-/** Returns the part of a claimable job's index key that orders it among the jobs of all versions. */
+/**
+ * Returns a claimable job's index key without its prefix and its version. The result starts with the job's priority and
+ * place, so it can be used to sort jobs of different versions together.
+ */
 export const urgencyIn = (key: string): string => withoutVersion(key.slice(key.lastIndexOf('/') + 1));
 
-/** Returns the position in a claimable job's index key. */
+/** Returns the job's sort position within its rank, from the index key of a claimable job. */
 export const placeIn = (key: string): string => urgencyIn(key).slice(rankKey(0).length, -ID_LENGTH);
 
 /** The index keys of the stages that count towards `queueBacklogMax` are under this prefix. */

@@ -23,7 +23,7 @@ const HINTS_MAX = 250;
 
 /**
  * Does a bounded amount of the queue's maintenance. Returns true if abandoned batches or jobs past their retention may
- * remain. The caller needs this result to call again, because `dueInMs` does not cover that work.
+ * remain, in which case the caller should call it again. `dueInMs` does not report those two kinds of work.
  */
 export async function maintain(table: JobTable, retention: QueueRetention): Promise<boolean> {
   const advance = async (): Promise<void> => {
@@ -58,8 +58,8 @@ export async function dueInMs(table: JobTable): Promise<number | undefined> {
 /**
  * Gives free slots to waiting jobs, for each job key that a `hint/` entry names. It reads the key `epoch` before it
  * counts the used slots, and writes only if `epoch` is unchanged. Two processes therefore cannot assign the same slot.
- * If a job has changed since it was read, its assignment fails, and the hint that this change has written causes a
- * retry.
+ * If another write has changed a job since it was read, the job's assignment fails. That other write has also stored a
+ * hint, so a later call tries again.
  */
 async function assignSlots(table: JobTable): Promise<void> {
   const { directory } = table;
@@ -71,8 +71,8 @@ async function assignSlots(table: JobTable): Promise<void> {
     const after = givenSlot(before.job, before.at);
     return after === undefined ? [] : changeOf(directory, { before, after, also: [] });
   });
-  // If the changes need several requests, only the first is sent. The deletions of the hints come last, so if some
-  // assignments do not fit, the hints remain for the next call.
+  // If the changes do not fit into one request, only those that fit are sent. The deletions of the hints come last. So
+  // if any assignment is left out, the hints remain for the next call.
   const [request] = inRequests([
     ...assignments,
     ...hints.entries.map(({ key }) => change([], [directory.delete(key)])),
@@ -138,7 +138,7 @@ async function deleteOld(table: JobTable, state: EndedJobState, retention: Queue
     wakes: false,
     also: (job) => table.valueDeletions(job),
   });
-  // The jobs in `lost` may still need deleting: their compare-and-set also fails if another process has only split
-  // their bundle.
+  // `lost` has the jobs whose compare-and-set has failed. They may still need deleting, because the conflicting write
+  // may only have split their bundle.
   return entries.length === MAINTAIN_MAX || lost.length > 0;
 }

@@ -106,14 +106,15 @@ export class QuorateQueues implements QueueStore {
   ): Promise<QueueExchange> {
     const table = this.#table(queue);
     const settling = settle(table, settlements, claim === undefined);
-    // Completions make no job claimable, so the claim does not wait for them, unless it counts the running jobs.
+    // Completing a job makes no other job claimable, so the claim normally runs concurrently with completions. With
+    // `runningMax`, the claim must wait for them, because they lower the number of running jobs.
     if (claim?.runningMax !== undefined || settlements.some(({ kind }) => kind !== 'complete')) await settling;
     const claiming = claim === undefined ? [] : claimJobs(table, claim);
     // The next due time is read after the settlements, which can change it, but concurrently with the claim. It may
     // therefore miss the expiry of the newly claimed jobs, so the return statement also considers `claim.ttlMs`.
     const nextDue = settling.then(() => dueInMs(table));
-    // Waits for both even if one fails. Otherwise the claim could still be in flight when the worker retries this call,
-    // and the retry would miss the claimed jobs.
+    // Wait for `claiming` even if `nextDue` fails. Otherwise the claim could still be in flight when the worker retries
+    // this call, and the retry would miss the claimed jobs.
     await Promise.allSettled([nextDue, claiming]);
     const rejected = without(settlements, await settling);
     const due = await nextDue;
@@ -270,9 +271,9 @@ export class QuorateQueues implements QueueStore {
   }
 
   /**
-   * Watches the keys that start with `key`. Their values announce changed jobs, as a list of ids or as one id with a
-   * result, and it yields those jobs. It yields undefined at the start and for an empty value, meaning that any job may
-   * have changed.
+   * Yields the jobs that have changed, by watching the cluster keys that start with `key`. The value of such a key is
+   * either a list of job ids, or one id with that job's result. Yields undefined if any job may have changed: once at
+   * the start, and whenever a value is empty.
    */
   async *#watch(queue: string, key: string, signal: AbortSignal): AsyncGenerator<Ending[] | undefined, void> {
     const { directory } = this.#table(queue);

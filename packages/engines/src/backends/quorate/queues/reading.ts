@@ -37,8 +37,8 @@ async function withValues(
     const mayHaveResult = job.resultSize === undefined ? job.stage === 'completed' : job.resultSize > 0;
     const payload = (): Promise<string | undefined> => textOf(`data/${job.id}`);
     const [result, first] = await Promise.all([mayHaveResult ? textOf(`result/${job.id}`) : undefined, payload()]);
-    // The result may be missing because the job has just been deleted. A second read of the payload detects that, so
-    // the job is left out instead of being returned without its result.
+    // If the result is missing, the job may have been deleted between the two reads above. Read the payload again. If
+    // the payload is now missing too, omit the job instead of returning it without its result.
     const data = mayHaveResult && result === undefined ? await payload() : first;
     return data === undefined ? [] : [storedOf(job, { data, result }, at.now)];
   });

@@ -29,7 +29,7 @@ const RESERVED_JOBS_MIN = 32;
 /** The most reservations that are read. Any others are ignored. */
 const RESERVATIONS_MAX = 64;
 const RESERVATION_MS = 1000;
-/** After this many attempts to reserve jobs, a worker claims them without a reservation. */
+/** The most times that a worker chooses jobs for one claim. The last time, it claims them without a reservation. */
 const ATTEMPTS_MAX = 8;
 
 /** A range of the ready index, from `from` inclusive to `to` exclusive. Both keys omit the prefix of the stage. */
@@ -89,8 +89,9 @@ export async function scanClaimable(
 }
 
 /**
- * Chooses up to `limit` ready jobs for a claim, preferring those that no other worker has reserved. If it chooses many,
- * it reserves them. The choice is empty only if no job is ready. Returns undefined if the queue is paused.
+ * Chooses up to `limit` ready jobs for a claim, preferring those that no other worker has reserved. It reserves the
+ * chosen jobs if there are at least `RESERVED_JOBS_MIN`. The result has no entries only if no job is ready. Returns
+ * undefined if the queue is paused.
  *
  * @param wanted The parts of the index with the versions that the worker can run.
  * @param claimId If undefined, the first ready jobs are chosen. No reservation is made, and existing ones are ignored.
@@ -132,9 +133,10 @@ export async function chooseReady(
 }
 
 /**
- * Parses the stored reservations. Returns the sorted index ranges that other claims have reserved as `spans`, and the
- * revision of the key `RESERVED` as `epoch`. `outdated` has the keys to delete: those of reservations that are no
- * longer valid, and `own`, this claim's key, if it exists.
+ * Parses the stored reservations. `own` is the key of this claim's reservation. The result has:
+ * - `spans`: the index ranges that other claims have reserved, sorted.
+ * - `epoch`: the revision of the key `RESERVED`.
+ * - `outdated`: the keys to delete. These are the reservations that are no longer valid, and `own` if it exists.
  */
 function reservationsIn(
   entries: readonly Entry[],

@@ -50,8 +50,8 @@ export class RunValues {
   }
 
   /**
-   * Returns a run's cached payload and last journal record, if they are still current. They are if the job's record has
-   * not been written since this process released the job.
+   * Returns a run's cached payload and last journal record. Returns undefined if they may be stale, because the job's
+   * record has been written since this process released the job.
    *
    * @param revision The revision of the job's record just before the job was handed back to this process.
    */

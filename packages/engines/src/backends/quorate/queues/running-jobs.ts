@@ -16,8 +16,9 @@ export class RunningJobs {
   }
 
   /**
-   * Updates the cached record after this process has changed the job, as by a renewal. A change by another process is
-   * not seen: the next write then fails its compare-and-set, reads the job and retries.
+   * Updates the cached record after this process has changed the job, for example by renewing its claim. The cache
+   * misses changes by other processes. After such a change, the next write fails its compare-and-set, reads the job and
+   * retries.
    */
   refresh(stored: StoredJob): void {
     const { id, claim } = stored.job;
@@ -31,7 +32,7 @@ export class RunningJobs {
     return stored?.job.claim === claimId ? stored : undefined;
   }
 
-  /** Like `get`, and forgets the record. */
+  /** Like `get`, but also removes the record from the cache. */
   take(claim: QueueClaim): StoredJob | undefined {
     const stored = this.get(claim);
     if (stored !== undefined) this.#jobs.delete(claim.id);

@@ -19,7 +19,7 @@ const ATTACHED_MIN_LENGTH = 512;
  */
 export type Attach = (text: string) => string | number;
 
-/** Attaches texts by appending them to the arguments of a script. */
+/** Returns an `Attach` that appends each long text to `args`, the arguments of a script. */
 export const attachingTo =
   (args: string[]): Attach =>
   (text) =>

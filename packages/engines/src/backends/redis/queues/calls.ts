@@ -1,4 +1,7 @@
-/** Calls the scripts that start with the queue library. */
+/**
+ * Calls the Lua scripts of queues, which `queueScript` in library.ts builds. Passes their keys and arguments, and
+ * parses their replies.
+ */
 
 import { shardNamed } from '../../queue-shards/shard-store.ts';
 import type { Run } from '../client.ts';
@@ -6,7 +9,10 @@ import type { Script } from '../script.ts';
 import { type Attach, attachingTo, parseReply } from './attachments.ts';
 import { queueKeys } from './layout.ts';
 
-/** The input of a script, or a function that builds one with attachments. */
+/**
+ * The input of a script, or a function that builds it. The function can call `attach` to pass a long text as a separate
+ * argument of the script.
+ */
 export type Input = object | ((attach: Attach) => object);
 
 /** Runs a queue script and parses its reply. `queue` may be the name of a shard. */

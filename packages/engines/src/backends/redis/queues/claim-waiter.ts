@@ -26,10 +26,10 @@ const CLOCK_READING_MS = 60_000;
  */
 const retryDelayMs = doubling(1000, 300_000);
 
-/** The response to a waiting claim. `now` is the server's time when it ran the claim. */
+/** The response to a waiting claim. `now` is the server's time at which the claim script ran. */
 export type TimedExchange = QueueExchange & { readonly now?: number | undefined };
 
-/** What it takes to open another connection. */
+/** The values that are needed to open a dedicated connection to the application's Redis database. */
 export interface RedisAccess {
   readonly env: EngineEnv;
   readonly client: RedisClient;

@@ -1,7 +1,9 @@
 /**
  * The directory is a hash that lists the names of all queues. In Redis Cluster it may be on another node than a queue,
- * so the two cannot change atomically. A name is therefore registered after its queue has been created, with a random
- * stamp. If the queue is later found missing, the name is removed only if its stamp is unchanged.
+ * so the two cannot change atomically. A name is therefore registered after its queue has been created.
+ *
+ * Each registration stores a new random stamp with the name. If a listing finds that a queue no longer exists, it
+ * removes the name only if the stamp is unchanged. So a queue that was registered again meanwhile stays listed.
  */
 
 import { LruMap } from '@quorate/patterns/resilience';
@@ -28,10 +30,11 @@ const SCAN = scriptOf(`return cjson.encode(redis.call('hscan', KEYS[1], ARGV[1],
 const EXISTS = scriptOf(`return redis.call('exists', KEYS[1])`);
 
 /**
- * The Redis keys of a directory. `QueueDirectory` lists queues by default, and streams pass their own keys to reuse it.
+ * The Redis keys of a directory, which is a hash of the names in use. By default, `QueueDirectory` lists the names of
+ * queues. Streams pass it their own keys, so that it lists the names of streams.
  */
 interface Listed {
-  /** The key of the directory's hash. */
+  /** The key of the hash that lists the names. */
   readonly key: string;
   /** Returns a key that exists for as long as the name is in use. */
   keyOf(name: string): string;

@@ -1,6 +1,6 @@
 /**
- * The scripts of journals, inboxes and outputs. The hash `lists` has their records, and a job's record has their
- * lengths.
+ * The scripts for a job's three lists: its journal, inbox and output. The hash `lists` stores the records of these
+ * lists. The length of each list is stored with the job.
  */
 
 import { readFileSync } from 'node:fs';

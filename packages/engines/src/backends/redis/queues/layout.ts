@@ -51,7 +51,7 @@ export interface JobRecord {
    * error message can contain.
    */
   readonly error?: string;
-  /** The number of records ever appended to the job's journal, and to its inbox. */
+  /** `journal` and `inbox` each count the records that have ever been appended to that list of the job. */
   readonly journal?: number;
   readonly inbox?: number;
   /**
@@ -88,9 +88,9 @@ export interface JobRecord {
 export const versionText = (version: number): string => version.toString(16).padStart(13, '0');
 
 /**
- * The offset of the two digits in a job's id that select a part of a hash. A shard splits each large hash into such
- * parts. In a generated id, these are the last digits of the timestamp, so jobs that are added together fall into few
- * parts.
+ * A shard splits each large hash into several Redis keys, named `<key>:<two digits>`. The two digits come from the
+ * job's id, at this offset. In a generated id, they are the last two digits of its timestamp, so jobs that are added
+ * together share a few keys.
  */
 export const PART_AT = 6;
 

@@ -102,7 +102,9 @@ export class RedisQueues implements QueueStore {
     this.#proof = new ChannelProof(env.clock);
   }
 
-  /** Whether wake-ups are known to arrive. */
+  /**
+   * Whether the subscription to the wake-up channel is known to work: it is live, and has recently received a message.
+   */
   get isNotified(): boolean {
     return this.#proof.holdsFor(this.#subscription);
   }
@@ -180,7 +182,8 @@ export class RedisQueues implements QueueStore {
         versions: claim.versions?.map(versionText),
       },
     }));
-    // Without a claim, this worker will not take the jobs that it has released or unblocked, so others are woken.
+    // The settlements may have released or unblocked jobs. If this request claims no jobs, the worker will not run
+    // those jobs itself, so wake the other workers that use this store.
     if (claim === undefined && settlements.length > 0) this.#local.notify(wholeName(queue));
     const jobs = claimedIn(reply.jobs ?? [], waits, claim?.keyQueue !== undefined);
     return { ...reply, jobs, rejected: reply.rejected ?? [], dueInMs: reply.dueInMs };

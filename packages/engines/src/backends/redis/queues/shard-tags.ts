@@ -1,4 +1,6 @@
-/** Chooses the hash tags of a queue's shards, so that their slots are spaced evenly over a Redis Cluster. */
+/**
+ * Chooses the hash tags of a queue's shards, so that the shards are spaced evenly over a Redis Cluster's hash slots.
+ */
 import { hashKey } from '@quorate/patterns/partitioning';
 import { LruMap } from '@quorate/patterns/resilience';
 import type { Shard } from '../../queue-shards/shard-store.ts';

@@ -1,6 +1,6 @@
 /**
- * The queue model's `JobTable` in SQLite. An instance serves one call on one queue. A job's row id is the position at
- * which it was added.
+ * The queue model's `JobTable` in SQLite. An instance serves one call on one queue. A job's row id is the sort position
+ * that the job got from `nextPosition` when it was added.
  *
  * Long payloads have a table of their own, because SQLite rewrites a whole row when any column changes. A short payload
  * is stored in its job's record, which saves a page in each commit that adds a job.
@@ -58,8 +58,9 @@ export class SqliteJobTable implements JobTable {
   readonly #rows = new Map<string, JobRow>();
   #position: number | undefined;
   /**
-   * Whether `finish` must save the position counter. `nextPosition` continues from the saved counter or the highest row
-   * id, so the counter is needed once a job may have a position that is not its row id.
+   * Whether `finish` must save the counter of sort positions. True once this instance has written a job whose sort
+   * position may differ from its row id. `nextPosition` continues from the saved counter or the highest row id,
+   * whichever is greater. Without the counter, it could return that job's position again.
    */
   #needsCounter = false;
 
@@ -83,9 +84,10 @@ export class SqliteJobTable implements JobTable {
   }
 
   /**
-   * Saves the last result of `nextPosition` in a counter that all queues share. Call it after the last change. The
-   * write is skipped if every new position is the row id of a new job, because `nextPosition` also reads the highest
-   * row id.
+   * Saves the last result of `nextPosition` in a counter that all queues share. Call it after the last change.
+   *
+   * The write is skipped if this instance has only added jobs whose sort position is their row id. `nextPosition` also
+   * reads the highest row id, so it will not reuse those positions.
    */
   finish(): void {
     if (this.#needsCounter && this.#position !== undefined)

@@ -7,7 +7,10 @@ export const LAST_MAX_BYTES = 2048;
 export const CLAIMED_LISTS = ['journal', 'inbox'] as const;
 type List = (typeof CLAIMED_LISTS)[number];
 
-/** The lengths of a job's `journal` and `inbox`. `journalFrom` and `inboxFrom` count their dropped first records. */
+/**
+ * The lengths of a job's `journal` and `inbox`. `journalFrom` and `inboxFrom` are the numbers of records that have been
+ * dropped from the start of each list.
+ */
 type Lengths = Partial<Readonly<Record<List | `${List}From`, number | undefined>>>;
 
 /**
@@ -19,8 +22,9 @@ export function lastPositionOf(job: Lengths, list: List): number | undefined {
 }
 
 /**
- * Returns the length and, if it is small, the last record of a job's journal and of its inbox. It does not look for
- * related jobs in the claim's `keyQueue`, so `isWithoutKeyJobs` is always false.
+ * Returns the length and, if it is small, the last record of a job's journal and of its inbox. It does not check
+ * whether the claim's `keyQueue` has an unfinished job whose key is this job's id, so `isWithoutKeyJobs` is always
+ * false.
  */
 export function listsOf(job: Lengths, read: (list: List, position: number) => string | undefined): ClaimedLists {
   const endOf = (list: List): ListEnd => {

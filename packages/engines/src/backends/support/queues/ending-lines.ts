@@ -28,7 +28,7 @@ export function resultLineOf(settlement: QueueSettlement): string | undefined {
  * alone are too long.
  *
  * The text wakes only the callers that wait for these jobs. Send it only if all the settlements have been applied, and
- * no other job has finished with them.
+ * the same write has finished no other job.
  */
 export function endingsTextOf(settlements: readonly QueueSettlement[]): string | undefined {
   if (!settlements.some((each) => each.kind === 'complete' && each.payloadDigest !== undefined)) return undefined;

@@ -1,12 +1,15 @@
 /**
- * Represents the index by which workflow runs are found as sorted keys of the form `<term>/<position>`. A job has one
- * key for each of its search terms, and one for its phase, whose term is `#<phase>`.
+ * Encodes the search index of workflow runs as sorted keys of the form `<term>/<position>`. A job has one key for each
+ * of its search terms. It has one more key for its phase, with the term `#<phase>`.
  */
 import type { JobIndexEntry, JobIndexSearch, JobPhase } from '../../../ports/job-index.ts';
 import type { QueueOutcome } from '../../../ports/queue-store.ts';
 import { isFinished } from './queue-stages.ts';
 
-/** How a workflow run has ended, if its job is stored in the state `cancelled` but has a result. */
+/**
+ * How a workflow run has ended, if it failed or was cancelled. In both cases its job is stored with the state
+ * `cancelled` and a result, so the job's state does not tell them apart.
+ */
 export type JobEnding = 'failed' | 'cancelled';
 
 export function endingOf(outcome: QueueOutcome): JobEnding | undefined {

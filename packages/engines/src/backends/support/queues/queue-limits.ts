@@ -3,7 +3,10 @@ import { EngineError, invalid, shown } from '../../../runtime/errors/engine-erro
 
 /** The most jobs in one claim. */
 export const CLAIM_MAX = 1000;
-/** The size limit of all jobs in one claim, or in one page of a listing. The first job may exceed it. */
+/**
+ * The limit on the total size of the jobs in one claim, or in one page of a listing. The first job is always included,
+ * even if it alone exceeds the limit.
+ */
 export const CLAIM_MAX_BYTES: number = 16 * 2 ** 20;
 /** The most jobs that one call of `QueueStore.maintain` handles per task, such as promoting due jobs. */
 export const MAINTAIN_MAX = 1000;

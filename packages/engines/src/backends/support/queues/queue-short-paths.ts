@@ -5,9 +5,9 @@ import type { EveryField } from '../every-field.ts';
 const STORED = undefined;
 
 /**
- * Defines which jobs a store may add by its short path, the cheaper code for plain jobs. A field's entry is `STORED` if
- * short paths store that field. Otherwise it is a test that the job does not use the field. The type requires an entry
- * for every field, so that short paths cannot silently drop a new one.
+ * Defines a plain job, which a store may add by its short path. There is one entry for each field of a new job. The
+ * entry is `STORED` if short paths store the field. Otherwise it is a function that returns true if the job does not
+ * use the field. The type requires every entry, so that short paths cannot silently drop a newly added field.
  */
 const IS_UNUSED: Record<keyof NewQueueJob, ((job: NewQueueJob) => boolean) | typeof STORED> = {
   id: STORED,
@@ -34,7 +34,7 @@ export const isPlainJob = (job: NewQueueJob): boolean => TESTS.every((isUnused) 
 
 export const isOnePlainJob = (jobs: readonly NewQueueJob[]): boolean => jobs.length === 1 && isPlainJob(jobs[0]!);
 
-/** The fields of a `complete` settlement that do not prevent a store from using its cheaper code for completions. */
+/** The fields that a `complete` settlement may have and still qualify for a store's short path for completions. */
 type BareField = 'kind' | 'id' | 'claimId' | 'isPinned' | 'isDiscarded' | 'hasFailed' | 'payloadDigest';
 type Completion = Extract<QueueSettlement, { kind: 'complete' }>;
 

@@ -12,8 +12,8 @@ import { FOREVER_MS, type QueueBulkOptions } from '../options.ts';
 import { keyedIds, readKeyed, type Selection, type Target, UNFINISHED } from './keyed-jobs.ts';
 
 /**
- * The most jobs in a page of a listing, or in one request of a bulk change. The timeout of `addMany()` is also
- * `timeoutMs` for every `PAGE_MAX` jobs.
+ * The most jobs in a page of a listing, or in one request of a bulk change. It also scales the timeout of `addMany()`,
+ * which is `timeoutMs` per `PAGE_MAX` jobs.
  */
 export const PAGE_MAX = 1000;
 
@@ -63,7 +63,10 @@ export class BulkChange {
     return count;
   }
 
-  /** Deletes the expired jobs: the chosen ids that retention has kept after deleting their completed jobs. */
+  /**
+   * Deletes the expired jobs. These are completed jobs with a chosen id, of which retention has kept only the id and
+   * the fingerprint.
+   */
   async #forgetIds(): Promise<void> {
     const { name, store } = this.#target;
     for (let count = PAGE_MAX; count === PAGE_MAX;)
@@ -92,8 +95,8 @@ export class BulkChange {
     let staysPaused = isPaused;
     await this.#request(() => store.setPaused(name, true));
     try {
-      // `running` is listed twice. It is first, because a running job may become queued again. It is also last, because
-      // a claim that was in flight before the pause may still start a queued job.
+      // Running jobs are cancelled twice. The first pass is needed because a running job may become queued again. The
+      // second is needed because a claim that was in flight before the pause may still start a queued job.
       for (const state of ['running', ...QUEUED, 'running'] as const) await this.#cancelIn(state, condition, false);
       const deadline = env.clock.monotonic() + waitMaxMs;
       for (;;) {
@@ -199,8 +202,8 @@ export class BulkChange {
 
   async #cancelIn(state: QueueJobState, condition: JobCondition | undefined, isProgress: boolean): Promise<number> {
     const { name, store } = this.#target;
-    // A job that has started since it was listed is left running. It could complete despite a cancellation, so it must
-    // not be counted as cancelled.
+    // When cancelling queued jobs, skip any job that has started since it was listed. A running job can complete
+    // despite a cancellation, so counting it as cancelled could be wrong.
     const only = state === 'running' ? undefined : 'queued';
     let cancelled = 0;
     for await (const ids of this.idsIn(state, condition)) {

@@ -107,7 +107,10 @@ async function areAllHeld(target: Target): Promise<boolean> {
   return true;
 }
 
-/** Reads the jobs with these ids, in order. Returns those that match the filter's key or dedupe key, and its states. */
+/**
+ * Reads the jobs with these ids, in order. Returns those that have the key or dedupe key of `filter`, and are in one of
+ * `filter.states`.
+ */
 export async function readKeyed(
   { name, store, request }: Target,
   filter: Selection & { readonly states: readonly QueueJobState[] },

@@ -15,9 +15,11 @@ const RECHECK_MS = 10_000;
 const TIMEOUT_MS = 1000;
 
 /**
- * A `keepMax` or `keepDeadMax` up to this number is enforced by every `maintain`. A larger limit is expensive, because
- * the store must scan past all the jobs that it keeps. It is therefore enforced less often. For a limit of 10,000, that
- * is after the worker has finished 1,000 jobs (`COUNTED_FRACTION`), or after 10,000 ms (at most `COUNT_WAIT_MAX_MS`).
+ * A `keepMax` or `keepDeadMax` up to this number is enforced by every `maintain`. A larger limit is enforced less
+ * often, because the store must scan past all the jobs that it keeps.
+ *
+ * A larger limit of N jobs is enforced once the worker has finished `COUNTED_FRACTION * N` jobs. It is also enforced
+ * after N milliseconds, or after `COUNT_WAIT_MAX_MS` if that is shorter.
  */
 const ALWAYS_COUNTED_MAX = 1000;
 const COUNTED_FRACTION = 0.1;
@@ -62,8 +64,10 @@ export class Retention {
 
   /**
    * The time at which the worker must run maintenance again, even if no job is old enough to delete. It is the earliest
-   * of three times: to retry a failed `refresh`, to enforce a postponed `keepMax` or `keepDeadMax`, and to run the
-   * `Sweeper`.
+   * of these times:
+   * - when a failed `refresh` is retried
+   * - when a `keepMax` or `keepDeadMax` above `ALWAYS_COUNTED_MAX` must next be enforced
+   * - when the `Sweeper` is due
    */
   get retryAt(): number {
     const isCountOwed = this.#uncounted > 0 && Number.isFinite(this.#largeMax);
@@ -114,9 +118,11 @@ export class Retention {
   }
 
   /**
-   * Shares `keepMs` among the queue's workers through a stored record. A worker with a `keepMs` above the default
-   * writes the record, one with any other value deletes it, and one without the option reads it. Never rejects, because
-   * maintenance must still promote delayed jobs and end expired claims while the record is unreachable.
+   * Shares `keepMs` among the queue's workers through a stored record. A worker whose `keepMs` is above the default
+   * writes the record. A worker with any other `keepMs` deletes it. A worker without the option reads it.
+   *
+   * Never rejects, because maintenance must still promote delayed jobs and end expired claims while the record is
+   * unreachable.
    */
   async refresh(): Promise<void> {
     const { env, backend } = this.#context;

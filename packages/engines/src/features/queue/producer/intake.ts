@@ -95,8 +95,8 @@ export class Intake {
   }
 
   /**
-   * Adds jobs through `add`, without overtaking jobs in the intake that have the same id or key. If the store reports
-   * any, they are moved into the queue first, and `add` is called again.
+   * Adds jobs by calling `add`. They must not overtake jobs in the intake that have the same id or key. If the store
+   * reports such jobs, this method moves them into the real queue, and then calls `add` again.
    */
   addBehind(jobs: readonly RequestedJob[], add: IntakeTarget['add']): Promise<AddedIds> {
     if (!jobs.some(hasOrder)) return add(jobs);
@@ -163,8 +163,8 @@ export class Intake {
   }
 
   /**
-   * Moves rows into the queue without claiming them, and returns how many were rejected. If a worker claims one of the
-   * rows meanwhile, it only repeats the move, which is harmless.
+   * Moves rows into the real queue without claiming them, and returns how many that queue has rejected. A worker may
+   * claim one of the rows meanwhile. That worker then moves the row again, which is harmless.
    */
   async #take(rows: readonly Row[]): Promise<number> {
     if (rows.length === 0) return 0;
@@ -192,9 +192,9 @@ export class Intake {
   }
 
   /**
-   * Adds the jobs of `moves` to the real queue, and returns a promise for each. It first tries one request for all. A
-   * job whose id is already in use is then handled by `#addOne`. So are all jobs, if two share an id or the request is
-   * rejected permanently.
+   * Adds the jobs of `moves` to the real queue, and returns a promise for each. It first tries to add all jobs in one
+   * request, and then passes each job whose id was already in use to `#addOne`. If two of the jobs share an id, or the
+   * request is rejected permanently, it passes every job to `#addOne`.
    */
   async #addAll(moves: readonly Move[]): Promise<Promise<void>[]> {
     const jobs = moves.map(({ job }) => job);
@@ -211,10 +211,14 @@ export class Intake {
   }
 
   /**
-   * Adds one job from the intake to the real queue. If a cancelled job has the same id, that job is replaced only if it
-   * was cancelled before `row` was added. A job that was cancelled later came from an earlier move of this same row,
-   * and must stay cancelled. For a job that had started, the time of the cancellation request is unknown, so it is
-   * replaced unless `row` is being retried.
+   * Adds one job from the intake to the real queue. `row` is the job as it is stored in the intake.
+   *
+   * The real queue may have a cancelled job with the same id. The new job replaces that job if the cancellation came
+   * before `row` was added. A job that was cancelled later came from an earlier move of this same row, and must stay
+   * cancelled.
+   *
+   * If the existing job had started, its finish time does not show when its cancellation was requested. So such a job
+   * is also replaced whenever `row` is not being retried.
    *
    * @param isRepeat Whether the store has just reported that the job's id is in use.
    */

@@ -18,7 +18,7 @@ export interface JobAdderOptions<Tx> {
   readonly name: string;
   readonly schema: QueueSchema | undefined;
   readonly producer: Producer<Tx>;
-  /** Whether the queue may have a reserved name. */
+  /** Whether the queue belongs to a Quorate feature. Only then can jobs be added to a queue with a reserved name. */
   readonly isInternal: boolean;
   intake(): Intake | undefined;
 }

@@ -18,7 +18,9 @@ import type { TriggerTarget } from './triggers.ts';
 export type QueueTriggerAction<D = unknown> = Omit<QueueEntry<D>, 'whenUsed'>;
 
 const { whenUsed: _whenUsed, ...FIELDS } = { ...JOB_OPTIONS.add, data: true } as const;
-/** A request gets no further jobs once its payloads and options have this many characters. */
+/**
+ * The size limit of a request, in characters of payloads and options. The job that reaches it is the request's last.
+ */
 const LENGTH_MAX = 2 ** 21;
 
 interface Owner {
@@ -40,8 +42,9 @@ export function* inRequests<Job extends NewQueueJob>(jobs: readonly Job[]): Gene
  * Splits jobs into parts for separate requests, so that no part has two jobs with the same dedupe key, unless they are
  * debounced. Of the jobs with one dedupe key, only the first and the last are kept, to limit the number of parts.
  *
- * Within one request, a later job would be merged into the first job with its dedupe key. If the events are being
- * redelivered, that first job already exists and may have started long ago. The later job would then be lost.
+ * Within one request, the store drops a later job as a duplicate of the first job with its dedupe key. That is wrong if
+ * the events are being redelivered. The first job already exists in that case, and may have started before the later
+ * event occurred. No job would run for the later event.
  */
 function apartFromTwins(jobs: readonly RequestedJob[]): RequestedJob[][] {
   const byKey = Map.groupBy(jobs, ({ dedupeKey, replaces }) => (replaces ? undefined : dedupeKey));

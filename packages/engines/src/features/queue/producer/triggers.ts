@@ -51,7 +51,7 @@ export const TRIGGER_OPTIONS: Names<TriggerOptions> = {
 export interface Cause {
   readonly stream: string;
   readonly event: StreamEvent;
-  /** Returns an id of the action, which is the same whenever the event is delivered. */
+  /** Returns the action's id. Every delivery of the event gives the action the same id. */
   id(): string;
 }
 

@@ -106,7 +106,10 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
   readonly claimedAt: Instant;
   /** When the response with the claimed job arrived. */
   receivedAt: Instant;
-  /** When the request that last granted or extended the claim was sent. The claim lasts `ttlMs` from then at least. */
+  /**
+   * When the worker sent the request that last granted or extended the claim. The claim is valid for at least `ttlMs`
+   * after this time.
+   */
   renewedAt: Instant;
   /** When the attempt started. Until it starts, this is when the job was received. */
   since: Instant;
@@ -122,14 +125,14 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
   /** Set once the store has reported that the claim has ended. */
   isLost = false;
   /**
-   * Called on every interruption, whereas `signal` reports only the first. An {@link OutcomeHandler} needs that to
-   * learn of a claim that is lost after a shutdown has begun.
+   * Called on every interruption, whereas `signal` reports only the first. An {@link OutcomeHandler} needs this
+   * callback to learn that its claim was lost after a shutdown had already interrupted it.
    */
   onInterrupt: ((kind: Interruption, reason: unknown) => void) | undefined;
   readonly history: JobHistory;
   /** The error with which the attempt has failed. */
   error: unknown;
-  /** The latest request to extend claims that included this attempt's claim. Resolves when that request has ended. */
+  /** Resolves when the latest request to renew this attempt's claim has ended. */
   renewal: Promise<void> | undefined;
   /**
    * Whether the claim is pinned. Pinning stops renewals from writing to the job's row, which would conflict with a
@@ -210,7 +213,10 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
     return this.pin === 'none' && (this.progress ?? this.history.unsaved) !== undefined;
   }
 
-  /** Marks the progress and history that were sent with a renewal as stored. A pinned renewal stores neither. */
+  /**
+   * Marks the progress and history that were sent with a renewal as stored. Does nothing if the claim is pinned,
+   * because the store does not save them for a pinned claim.
+   */
   confirm({ progress, options, isPinned }: QueueClaim): void {
     if (isPinned) return;
     if (this.progress === progress) this.progress = undefined;
@@ -371,8 +377,9 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
       return awaitOutcome(this.config.context.env, 'the handler', await handler(jobViewOf(this, attempt, payload)));
     };
     const describe = isOwnHandler === true ? undefined : () => this.describe();
-    // `invoke` must wrap the call of the application's handler. In a batch, `handler` is only `Batch.join`, and `Batch`
-    // wraps its own single call of the application's handler.
+    // `invoke` runs the application's handler inside the `around` hook. For a job in a batch, `handler` is only
+    // `Batch.join`, so `invoke` is skipped here. `Batch` applies the hook once, when it calls the application's
+    // handler.
     const run = isInBatch ? callOnce : () => invoke(describe, callOnce);
     if (!RUN.isObserved) return run();
     const traceContext = this.#options.trace;
@@ -403,7 +410,8 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
   postpone(until: QueueDelay): never {
     if ((until?.delayMs ?? until?.runAt) === undefined) throw invalid('job.postpone() needs { delayMs } or { runAt }');
     const { delayMs, runAtMs = 0 } = dueOf(until);
-    // Without any delay, the job would go back to the front, and could keep all others from running.
+    // Wait at least 1 ms. A job that is released without a delay returns to the front of the queue, where it could keep
+    // all other jobs from running.
     const waitMs = clampDuration(Math.max(1, delayMs, runAtMs - this.config.context.serverClock.now()));
     this.#postponement = { kind: 'release', delayMs: waitMs, yieldsSlot: true };
     throw new EngineError('refused', `job ${this.id} of queue ${this.name} was postponed`, { reason: 'job-postponed' });
@@ -420,8 +428,8 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
   }
 
   /**
-   * Encodes the handler's result. If the result cannot be stored, the text records why, because failing the attempt
-   * would make finished work run again.
+   * Encodes the handler's result. If the result cannot be stored, this returns the encoded reason instead of throwing.
+   * Failing the attempt would make finished work run again.
    */
   resultText(result: unknown): string | undefined {
     return this.config.context.values.encodeResult('the result', result, VALUE_MAX_BYTES);

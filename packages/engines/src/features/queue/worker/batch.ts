@@ -1,4 +1,7 @@
-/** One call of a batch handler. Every job remains an attempt of its own, so it ends as soon as its outcome is known. */
+/**
+ * One call of a batch handler. Each job in the batch has its own `Attempt`, so a job ends as soon as its outcome is
+ * known, without waiting for the others.
+ */
 
 import { reasonOf } from '@quorate/patterns/base';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
@@ -134,7 +137,8 @@ export class Batch<Tx> {
   #describe(): StoredWork {
     const members = this.#members;
     const items = members.map(({ id, caller }) => ({ id, context: caller.context }));
-    // `members` can be empty: the test sandbox calls a handler again, and the first call may have ended all its jobs.
+    // `members` can be empty in a test sandbox with the option `repeat`, which calls the handler a second time. The
+    // first call may already have ended all jobs of the batch.
     return { ...(members[0] ?? this.#attempts[0]!).describe(), context: undefined, items };
   }
 

@@ -66,7 +66,7 @@ export class ClaimedJobs<Tx> {
   #calls = 0;
   #isRenewing = false;
   #isolated: Isolated<Tx> | undefined;
-  /** Set while the process starts no work, because it isolates a suspect. */
+  /** True while the worker must claim no jobs, because this process is running a suspect in isolation. */
   #isHeldBack = false;
 
   /**
@@ -144,7 +144,7 @@ export class ClaimedJobs<Tx> {
     for (const attempt of this.#running.keys()) this.#end(attempt, RELEASE);
   }
 
-  /** Leaves any remaining claims to expire. */
+  /** Forgets all jobs and stops the timer. Any remaining claims are not released, so they expire. */
   clear(): void {
     for (const { turn } of this.#running.values()) turn?.[Symbol.dispose]();
     for (const stage of [this.#prefetched, this.#isolating, this.#running, this.ended]) stage.clear();
@@ -164,8 +164,9 @@ export class ClaimedJobs<Tx> {
   #screen(crashed: readonly Attempt<Tx>[]): void {
     const { context, settings } = this.#config;
     for (const each of crashed) if (isCulprit(each.job, each.history.isolation)) this.#end(each, each.crashFailure());
-    // A crash counts against every claimed job, so a job that is only prefetched could wrongly become a suspect. If
-    // more jobs are claimed than can start now, all that have not started are released, and prefetching is reset.
+    // This process may be about to crash, and a crash counts against every claimed job. A job that is only prefetched
+    // could therefore wrongly become a suspect. So if more jobs are claimed than can start now, release all that have
+    // not started, and reset the prefetch size.
     if (this.#prefetched.size > (settings.concurrentMax - this.#calls) * settings.sizeMax) {
       this.#prefetch.reset();
       for (const attempt of this.#prefetched) this.#end(attempt, RELEASE);
@@ -182,8 +183,8 @@ export class ClaimedJobs<Tx> {
   }
 
   /**
-   * Runs a suspect in isolation. It waits until the isolation is ready, stores an `IsolationNote` in the job, and then
-   * starts the handler. Never rejects.
+   * Runs a suspect in isolation. It waits until the other work of this process has ended, or that wait has timed out.
+   * It then stores an `IsolationNote` in the job, and starts the handler. Never rejects.
    */
   async #isolate(isolated: Isolated<Tx>): Promise<void> {
     const { attempt, turn } = isolated;

@@ -11,8 +11,9 @@ import type { IsolationNote } from '../../queue-jobs/new-jobs.ts';
 /** The minimum number of crashes before a job can be dead-lettered for crashing its workers. */
 const CRASHES_MIN = 5;
 /**
- * A job is dead-lettered after this many isolated attempts have crashed, even if other work was still running during
- * each of them. Without this limit, a job that depends on other work in its process would never be blamed.
+ * The number of crashed isolated attempts after which a job is dead-lettered, even if the job never ran alone. An
+ * isolated attempt may overlap with other work, because the worker waits only a limited time for that work to end. A
+ * job that depends on other work in its process never runs alone, so without this limit it would never be blamed.
  */
 const ROUNDS_MAX = 3;
 

@@ -17,8 +17,8 @@ const asyncHooks = globalThis.process?.getBuiltinModule?.('node:async_hooks');
 const current: AsyncLocalStorage<unknown> | undefined = asyncHooks && new asyncHooks.AsyncLocalStorage();
 
 /**
- * The property under which an `OutcomeHandler` attaches an error to its outcome, if its work has failed permanently or
- * needs an operator.
+ * The property under which an `OutcomeHandler` attaches an error to its outcome, for the `onFailed` hook and the
+ * statistics. It is set when a workflow run fails or becomes stuck.
  */
 export const FINAL_ERROR: unique symbol = Symbol('final error');
 
@@ -133,8 +133,8 @@ export class Hooks<Tx> {
     );
     if (isApplied) return { state: stored?.state === 'cancelled' ? 'cancelled' : 'dead' };
     if (stored !== undefined) return stored.attempt === attempt.job.attempt ? stored : undefined;
-    // The job no longer exists, because its retention is short. It counts as completed only if the handler has
-    // succeeded and its transaction may have completed the job.
+    // The job no longer exists, because a short retention period has already deleted it. Treat the job as completed
+    // only if the handler has succeeded, and the handler's transaction may have stored the completion.
     return attempt.mayBeCompleted && outcome.kind === 'complete'
       ? { state: 'completed', result: outcome.result }
       : undefined;

@@ -17,13 +17,14 @@ import { FINAL_ERROR, type WithFinalError } from './hooks.ts';
 /** The backlog is counted only up to this number, because counting takes time in proportion to the count. */
 const BACKLOG_MAX = 100_000;
 /**
- * How long operators see a failed job as a problem. A failed job that is kept for less time counts as `discarded` in
- * the statistics.
+ * The period for which a failure is reported to operators as a problem. If retention deletes a failed job sooner, the
+ * statistics count the failure as `discarded`.
  */
 const REPORTED_MS = 3_600_000;
 /**
- * How often a worker calls `markBrief` if it deletes finished jobs quickly. That call stores a record, valid for at
- * least an hour, which tells producers that a missing job may have finished instead of being rolled back.
+ * The interval between calls of `markBrief`. A producer counts a job added in a transaction only after finding it in
+ * the queue. If retention may delete the job first, `markBrief` tells producers to count it anyway. The mark lasts at
+ * least an hour.
  */
 const MARK_MS = 1_800_000;
 
@@ -84,7 +85,10 @@ function keepsBriefly({ context: { backend }, settings }: Config): boolean {
 
 /** The statistics of one worker. */
 export class JobStats {
-  /** Called when the worker has stopped. It may write the statistics, and never rejects. */
+  /**
+   * Call this when the worker has stopped. If it was the coordinator's last worker or consumer, this writes the
+   * statistics. It never rejects.
+   */
   readonly end: () => Promise<void> | undefined;
   readonly #config: Config;
   readonly #meter: Meter;

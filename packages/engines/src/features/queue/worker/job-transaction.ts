@@ -16,12 +16,12 @@ import type { WorkSettings } from '../options.ts';
 const CALLBACK = 'the callback of job.transaction()';
 
 /**
- * When a worker pins its claims. It starts with `if-needed`, and moves on when a conflict shows that transactions use a
- * snapshot.
+ * Determines when a worker pins its claims. A worker starts with `if-needed`. It switches to one of the other policies
+ * when a serialization failure shows that the application's transactions use a snapshot.
  *
  * - `if-needed`: before `job.transaction()`, if the store considers it necessary.
  * - `transactions`: before every `job.transaction()`.
- * - `handlers`: before the handler starts, because the conflict was in a transaction that a handler began itself.
+ * - `handlers`: before the handler starts, because the failure was in a transaction that a handler began itself.
  */
 export type PinPolicy = 'if-needed' | 'transactions' | 'handlers';
 

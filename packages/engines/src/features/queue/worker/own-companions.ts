@@ -23,8 +23,8 @@ export function scheduleTargetOf({ env, values, hooks }: Context<unknown>, queue
     failureOf: ({ error }) => values.inspectText(error),
     start(id, input = values.encode('input', null, VALUE_MAX_BYTES), options) {
       const job = newJob(env, input, { ...options, id }, queue.name, hooks.callerOf(options));
-      // After a retry, a schedule can add the job for one scheduled time twice. If the first job was cancelled
-      // meanwhile, it must stay cancelled.
+      // If a schedule's timer is retried, it can add the same job a second time. If the job has been cancelled in
+      // between, it must stay cancelled, so `replacesCancelled` is false.
       return queue.addJobs([{ ...job, replacesCancelled: false }]);
     },
   };

@@ -2,17 +2,17 @@ import type { MemoryAccount, MemoryBudget } from '@quorate/patterns/resilience';
 
 /** Jobs are claimed ahead only if they are expected to start within this time. */
 const HORIZON_MS = 50;
-/** The most jobs to prefetch. Together with the running jobs, they usually fit into one request. */
+/** The most jobs to prefetch. This many jobs plus the worker's running jobs usually fit into one request. */
 const JOBS_MAX = 900;
-/** The approximate limit of the prefetched jobs' payloads, in characters. */
+/** The approximate limit on the total length of the prefetched jobs' payloads, in characters. */
 const LENGTH_MAX = 8 * 2 ** 20;
 /** The estimated memory of a job without its payload. The payload is counted separately, at two bytes per character. */
 const JOB_BYTES = 1000;
 /** The weight of the latest job in the moving averages of job duration and payload length. */
 const WEIGHT = 0.1;
 /**
- * The weight in the average duration of a job that took at most `HORIZON_MS`. It is lower than `WEIGHT`, because a
- * brief pause of the process lengthens all running jobs at once, which would distort the average.
+ * Replaces `WEIGHT` in the average duration if the latest job took at most `HORIZON_MS`. It is lower, because a brief
+ * pause of the process lengthens all running jobs together, which would distort the average.
  */
 const SHORT_WEIGHT = 0.01;
 
@@ -41,7 +41,10 @@ export class Prefetch {
     this.#length += Math.max(WEIGHT, share) * (payloadLength - this.#length);
   }
 
-  /** Restarts the prefetch size from 0. Called when prefetched jobs had to be released. */
+  /**
+   * Sets the prefetch size to 0, from which it grows again as jobs finish. Called when prefetched jobs had to be
+   * released.
+   */
   reset(): void {
     this.#evidence = 0;
     this.#memory.reserve(0);

@@ -4,7 +4,10 @@ import { refusedResult } from '../../../runtime/values/values.ts';
 import type { Status } from '../results.ts';
 import type { Attempt, WorkerConfig } from './attempt.ts';
 
-/** The limits of the settlements in one request. */
+/**
+ * The maximum number of settlements in one request. A request is also full once the total length of its results exceeds
+ * `RESULTS_MAX_LENGTH`.
+ */
 const SETTLEMENTS_MAX = 1000;
 const RESULTS_MAX_LENGTH = 4 * 2 ** 20;
 
@@ -24,8 +27,8 @@ export function nextSettlements<Tx>(ended: Iterable<Ended<Tx>>): Ended<Tx>[] {
 }
 
 /**
- * Replaces the largest result with a "too large" error, after the server has refused a request for its size. The job
- * still completes, because its work is done. Otherwise the worker would retry the same request forever.
+ * Replaces the largest result with a "too large" error, after the server has refused a request for its size. Without
+ * this change, the worker would retry the same request forever. The job still completes, because its work is done.
  */
 export function dropLargestResult(settlements: QueueSettlement[]): void {
   const refused = refusedResult('the server refuses requests of that size', 'too-large');

@@ -15,7 +15,7 @@ import type { WorkerConfig } from './attempt.ts';
  * this long, and those jobs then wait until their claim expires.
  */
 const SILENT_MAX_MS = 1000;
-/** Replaces `SILENT_MAX_MS` while jobs are rare, so that an idle process sends few requests. */
+/** Replaces `SILENT_MAX_MS` once the worker has had no job for `QUIET_MS`, so that it sends fewer renewals. */
 const QUIET_SILENT_MAX_MS = 5000;
 /**
  * A coordinator with more workers than this uses no waiting claims, because each waiting claim needs a connection and
@@ -34,7 +34,7 @@ class WaitingWorkers {
 
 export interface ReceivedClaim extends AwaitedClaim {
   readonly request: QueueClaimRequest;
-  /** A time from which the claim lasts at least `ttlMs`. */
+  /** The earliest time at which the claim's TTL can have begun. The claim is valid for at least `ttlMs` after it. */
   readonly claimedAt: Instant;
 }
 
@@ -85,7 +85,10 @@ export class WaitingClaim<Tx> {
     return this.#pending?.request.limit ?? 0;
   }
 
-  /** Whether the latest call of `start` succeeded, and its claim is still waiting or a new one may be started. */
+  /**
+   * Whether the worker can rely on waiting claims to receive new jobs. True if the latest call of `start` has
+   * succeeded, and either its claim is still waiting or a new claim can be started.
+   */
   get hasStarted(): boolean {
     return this.#hasStarted && (this.#pending !== undefined || this.isAvailable);
   }
@@ -103,8 +106,9 @@ export class WaitingClaim<Tx> {
    */
   start(ordinary: QueueClaimRequest, workedAt: number = this.#startedAt): boolean {
     const { clock } = this.#config.context.env;
-    // A paused worker can still receive a job through its waiting claim. That job's claim then expires, which counts as
-    // a crash. So waiting claims refuse suspects (jobs with two crashes), which further crashes could dead-letter.
+    // A worker whose process is paused can still receive a job through its waiting claim. That job's claim then
+    // expires, which counts as a crash. A suspect already has two crashes, and further ones could dead-letter it. So
+    // waiting claims refuse suspects.
     const request = { ...ordinary, acceptsSuspect: false };
     const controller = new AbortController();
     const silentMaxMs = (): number => (clock.monotonic() - workedAt < QUIET_MS ? SILENT_MAX_MS : QUIET_SILENT_MAX_MS);

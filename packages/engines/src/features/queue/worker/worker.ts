@@ -70,6 +70,8 @@ const GATHER_MS = 10;
 const RECHECK_MS = 1;
 
 /**
+ * The phase of a worker's lifecycle.
+ *
  * - `working`: claims and runs jobs.
  * - `draining`: finishes the jobs that are running.
  * - `stopped`: sends no more requests.
@@ -96,7 +98,7 @@ export class Worker<Tx> implements QueueWorker {
   #jobsWatch: Disposable | undefined;
   #workedAt: number | undefined;
   readonly #pause: WakeableWait;
-  /** Set by `stopWhenEmpty`. */
+  /** The options of `stopWhenEmpty`, once it has been called. `refusal` is the error with which it will reject. */
   #emptying: (QueueEmptyOptions & { refusal?: unknown }) | undefined;
 
   constructor(config: WorkerConfig<Tx>) {
@@ -213,8 +215,8 @@ export class Worker<Tx> implements QueueWorker {
       // meanwhile, so one request settles them all.
       if (this.#jobs.ended.size > 0 && this.#jobs.hasPrefetched)
         await this.#pauseUntil(this.#now + GATHER_MS, () => !this.#jobs.hasPrefetched);
-      // Settlements are sent before maintenance. If a finished job's claim has expired, maintenance would count a
-      // crash.
+      // Send settlements before running maintenance. Otherwise, if the claim of a finished job has expired, maintenance
+      // would count that as a crash.
       if (this.#jobs.ended.size > 0 || this.#now >= this.#nextClaim) await this.#exchange();
       if (this.#now >= this.#nextMaintenance) await this.#maintain();
       if (this.#jobs.ended.size > 0 || this.#isFinished) continue;
@@ -228,7 +230,11 @@ export class Worker<Tx> implements QueueWorker {
     return this.#phase === 'working' ? this.#maintenance.nextAt : Number.POSITIVE_INFINITY;
   }
 
-  /** @param isOver Called at each wake-up. The pause ends early if it returns true. */
+  /**
+   * Pauses the worker's loop until the time `at`.
+   *
+   * @param isOver Called at each wake-up. The pause ends early if it returns true.
+   */
   async #pauseUntil(at: number, isOver: () => boolean = () => true): Promise<void> {
     if (at > this.#now) await this.#pause.until(at, isOver);
   }
@@ -240,7 +246,11 @@ export class Worker<Tx> implements QueueWorker {
     return claim !== undefined && this.#waiting.start(claim, this.#workedAt);
   }
 
-  /** @param received Undefined if the waiting claim has failed. */
+  /**
+   * Handles the response to a waiting claim: accepts its jobs, and decides when to claim again.
+   *
+   * @param received Undefined if the waiting claim has failed.
+   */
   #receive(received: ReceivedClaim | undefined): void {
     if (this.#phase === 'stopped') return;
     const { jobs = [], dueInMs = Number.POSITIVE_INFINITY, isDrained } = received ?? {};
@@ -283,8 +293,8 @@ export class Worker<Tx> implements QueueWorker {
       retryIf: (error) => {
         if (error instanceof EngineError && error.reason === 'too-large') dropLargestResult(settlements);
         else this.#stopIfRefused(error);
-        // A working worker always retries. A stopping worker retries only to store its settlements, and only for
-        // `ttlMs`, after which its claims have expired.
+        // In the phase `working`, the worker always retries. While stopping, it retries only if it has settlements to
+        // store. It gives up after `ttlMs`, because their claims have expired by then.
         return this.#phase === 'working' || (ended.length > 0 && this.#now - firstSentAt < settings.ttlMs);
       },
       signals: [context.shutdown.closed],
@@ -292,14 +302,14 @@ export class Worker<Tx> implements QueueWorker {
     this.#forget(ended, response?.rejected, isRepeat);
     if (response === undefined) return;
     if (ended.length > 0 && response.hasKeptNone !== true) this.#maintenance.cleanUpSoon(ended.length);
-    // Rejected settlements usually mean expired claims. After a retry they prove nothing, because the first request may
-    // have applied them, so there is no warning then.
+    // The store usually rejects a settlement because its claim has expired, which deserves a warning. But it also
+    // rejects a retried settlement that the first request has already applied. So do not warn after a retry.
     if (!isRepeat) warnOfRejected(this.#config, ended, response.rejected);
     const outdated = settlements.filter(({ id, follows }) => follows !== undefined && response.rejected.includes(id));
     if (outdated.length > 0) await this.#release(outdated);
     const { jobs, dueInMs = Number.POSITIVE_INFINITY } = response;
     if (jobs.length + ended.length > 0) this.#workedAt = this.#now;
-    // Settlements can make jobs claimable that the same request did not see.
+    // A settlement other than `complete` can make jobs claimable. The claim in the same request may have missed them.
     const mayHaveFreed = ended.some(([, { kind }]) => kind !== 'complete');
     const isDrained = response.isDrained === true && this.#emptying === undefined;
     const hasNotLooked = claim === undefined && !isWaiting;
@@ -323,7 +333,12 @@ export class Worker<Tx> implements QueueWorker {
     if (claim !== undefined) this.#accept(jobs, claim, sentAt);
   }
 
-  /** @param rejected Undefined if the exchange has failed. */
+  /**
+   * Forgets the jobs in `ended` after the request that carried their settlements. Notifies the callers of `result()`.
+   * If the request has succeeded, it also updates the statistics and calls the hooks.
+   *
+   * @param rejected The ids of the jobs whose settlements the store has rejected. Undefined if the request has failed.
+   */
   #forget(ended: readonly Ended<Tx>[], rejected: readonly string[] | undefined, isRepeat: boolean): void {
     const results = this.#config.context.state(Results);
     const [rejectedIds, now] = [new Set(rejected), this.#now];
@@ -376,9 +391,9 @@ export class Worker<Tx> implements QueueWorker {
   }
 
   /**
-   * Releases the jobs of workflow runs whose settlement the store has rejected. A run's settlement states the expected
-   * lengths of its journal and inbox (`follows`). If those do not match, the job stays claimed. If this release fails,
-   * the claim expires instead.
+   * Releases the jobs of workflow runs whose settlement the store has rejected. The store rejects a run's settlement if
+   * the lengths of the journal and the inbox do not fit those in its `follows` field. Such a job stays claimed, so it
+   * needs this release. If the release fails too, the claim is left to expire.
    */
   async #release(claims: readonly QueueClaim[]): Promise<void> {
     const { name, store } = this.#config;

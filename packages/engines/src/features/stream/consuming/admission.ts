@@ -6,14 +6,15 @@
 import type { IsolatedTurn, Suspects } from '../../../runtime/handlers/suspects.ts';
 
 /**
- * After this many crashes, an event is no longer delivered, and the option `whenPoisoned` applies. Events are delivered
- * one at a time after the second crash, so the later crashes identify the event.
+ * The number of crashes after which a consumer stops delivering an event, and applies the option `whenPoisoned`. After
+ * a batch's second crash, its events are delivered one at a time, so the later crashes show which event causes them.
  */
 export const CRASHES_MAX = 5;
 
 /**
- * A permission from `admit` whose disposal does nothing. It is for a batch that calls no handler because it has reached
- * `CRASHES_MAX`, and for a batch that runs in isolation, because `afterRound` ends the isolation.
+ * A disposable that does nothing. `admit` returns it in two cases, in which the end of the batch needs no cleanup:
+ * - The batch has reached `CRASHES_MAX`, so it calls no handler.
+ * - The batch runs in isolation, which `afterRound` ends.
  */
 const ADMITTED: Disposable = { [Symbol.dispose]() {} };
 
@@ -29,7 +30,10 @@ export class Admission implements Disposable {
     this.#startRound = startRound;
   }
 
-  /** Returns undefined if the partition must not be claimed yet. Dispose of the result when the batch has ended. */
+  /**
+   * Asks for permission to claim a partition whose batch has crashed `crashes` times. Returns undefined if the consumer
+   * must not claim the partition yet. Otherwise, dispose of the result when the batch has ended.
+   */
   admit(partition: number, crashes: number, ttlMs: number): Disposable | undefined {
     if (crashes >= CRASHES_MAX) return ADMITTED;
     if (crashes < CRASHES_MAX - 1) return this.#suspects.tryEnter(crashes, ttlMs, this.#startRound);
@@ -48,9 +52,11 @@ export class Admission implements Disposable {
   }
 
   /**
-   * Lets the process start other work again once the isolated partition has no batch in `held`. That means that the
-   * batch's outcome is stored, or that the round did not claim the partition. If other work was still running when the
-   * round began, the round could not claim it, so the isolation continues.
+   * Ends the isolation if `held` has no batch of the isolated partition, so that the process can start other work. In
+   * that case, either the batch's outcome is stored, or the round did not claim the partition.
+   *
+   * The isolation continues if other work was still running when the round began, because the round was not yet allowed
+   * to claim the partition.
    */
   afterRound(held: ReadonlyMap<number, unknown>): void {
     if (this.#isolated !== undefined && this.#wasReady && !held.has(this.#isolated.partition)) this[Symbol.dispose]();

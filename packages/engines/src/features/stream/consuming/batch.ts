@@ -62,7 +62,10 @@ export interface ConsumerConfig<Tx> {
 
 export interface Claim {
   readonly cursor: Versioned<Cursor>;
-  /** A local time just before the store's clock showed `nowMs`. The claim lasts at least until `ttlMs` after it. */
+  /**
+   * The local time at which the consumer sent its request to the store. The store read its own clock for `nowMs` just
+   * after that. The claim therefore lasts at least until `sentAt + ttlMs`.
+   */
   readonly sentAt: Instant;
   readonly nowMs: number;
   readonly range: StreamRange;
@@ -96,7 +99,8 @@ export class Batch<Tx> implements HandlerRun {
 
   /**
    * @param events The events to handle, if the store has returned them with the claim. They are deliberately not kept
-   * in a field. A `Batch` lives until its outcome is stored, and the garbage collector would copy them repeatedly.
+   * in a field. A `Batch` lives until its outcome is stored, so a field would keep the events alive, and the garbage
+   * collector would copy them repeatedly.
    */
   constructor(
     config: ConsumerConfig<Tx>,
@@ -345,8 +349,8 @@ export class Batch<Tx> implements HandlerRun {
   }
 
   /**
-   * Calls the handler for the events of `#call`. The call may first yield to the event loop. The handler is not called
-   * if the claim has ended or the consumer has begun to stop by then.
+   * Runs `call`, which calls the handler with the events in `this.#call`. This method may first yield to the event
+   * loop. It skips `call` if the claim has ended or the consumer has begun to stop by then.
    */
   async #invoke(call: () => unknown): Promise<void> {
     const { log, group, handler, settings } = this.#config;

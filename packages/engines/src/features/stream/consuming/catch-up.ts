@@ -21,8 +21,8 @@ export class CatchUp<Tx> {
   }
 
   /**
-   * Sets `result` to success if every cursor has reached its goal in `#offsets`. Sets it to an error if all the cursors
-   * that have not are waiting for an operator's `redrive()` or `skip()`.
+   * Sets `result` to success if every cursor has reached its goal in `#offsets`. Sets `result` to an error if all the
+   * remaining cursors are stopped until an operator calls `redrive()` or `skip()`.
    */
   check(snapshot: Snapshot, cursors: readonly Versioned<Cursor>[]): void {
     const offsets = this.#offsets;

@@ -6,9 +6,11 @@ import type { Cursor, Versioned } from '../storage/records.ts';
 export type Candidate = Versioned<Cursor>;
 
 /**
- * Returns the time from which `consumer` may claim a cursor's partition, on the store's clock. It must wait for a retry
- * delay or another consumer's claim, and forever if the partition is stopped. It need not wait for its own claim:
- * callers pass only partitions for which it runs no batch, so such a claim is unused.
+ * Returns the time from which `consumer` may claim a cursor's partition, on the store's clock. That is the end of
+ * another consumer's claim, or else of the retry delay. Returns infinity if the partition is stopped.
+ *
+ * A claim of `consumer` itself is ignored. Callers pass only partitions for which that consumer runs no batch, so such
+ * a claim is unused.
  */
 export function claimableAtMs({ claim, retryAtMs = 0, isStopped }: Cursor, consumer: string): number {
   if (isStopped) return Number.POSITIVE_INFINITY;
@@ -32,8 +34,8 @@ export function gatheringMs({ servedAtMs = 0 }: Cursor, backlog: number, sizeMax
 }
 
 /**
- * Whether exactly one event is unread in all the candidates. That event is claimed without waiting for more, because
- * its producer may be waiting for it to be handled.
+ * Whether the candidate partitions together have exactly one unread event. That event is claimed without waiting for
+ * more, because its producer may be waiting for it to be handled.
  */
 export const isLone = (candidates: readonly Candidate[], offsets: readonly number[]): boolean =>
   candidates.length === 1 && offsets[candidates[0]!.slot] === candidates[0]!.value.offset + 1;

@@ -11,8 +11,8 @@ export class ConsumerState<Tx> {
   /** When to start the next round. */
   roundAt: number = Number.NEGATIVE_INFINITY;
   /**
-   * Until this time, a partition is collecting events for a fuller batch. A round is scheduled for then, so wake-ups do
-   * not start an earlier one.
+   * The time until which the consumer delays claiming a partition, so that more events arrive for its batch. A round is
+   * already scheduled for this time, and wake-ups do not start an earlier one.
    */
   gathersUntil: number = Number.NEGATIVE_INFINITY;
   readonly #config: ConsumerConfig<Tx>;
@@ -39,7 +39,7 @@ export class ConsumerState<Tx> {
     return this.isWorking ? this.#config.settings.concurrentMax - this.running : 0;
   }
 
-  /** Returns true if a remaining delay of `inMs` is over. Otherwise it schedules a round for the end of the delay. */
+  /** Whether something that is due in `inMs` milliseconds is due now. If not, schedules a round for when it is. */
   isDue(inMs: number): boolean {
     if (inMs > 0) this.roundAt = Math.min(this.roundAt, this.now + inMs);
     return inMs <= 0;

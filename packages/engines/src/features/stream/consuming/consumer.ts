@@ -1,8 +1,8 @@
 /**
- * The loop of one consumer. In each round it loads some of the group's cursors, and with one request stores the
- * outcomes of its finished batches and claims the next ones. A claim lasts for one batch, so groups have no membership
- * to rebalance. New events are numbered in the same round trip. If the store can also load with that request, the next
- * round plans from its response.
+ * The loop of one consumer. In each round it loads some of the group's cursors. It then sends one request that stores
+ * the outcomes of its finished batches, claims the next batches and numbers new events. Some stores return a new
+ * snapshot in the response, and the next round then plans from that snapshot. A claim lasts for only one batch, so
+ * groups have no membership to rebalance.
  */
 import { after, WakeableWait } from '@quorate/env/async';
 import { reasonOf } from '@quorate/patterns/base';
@@ -65,8 +65,8 @@ export class Consumer<Tx> implements StreamConsumer {
   /** Whether events may have been appended since the store's latest response. */
   #expectsEvents = false;
   /**
-   * Whether the store's latest response reported pending events without proposing positions for them. The next round
-   * then numbers them with a separate request.
+   * Whether the next round must send a separate request to number the pending events. It is set if the store's latest
+   * response reported pending events, but had no `numbering` (a proposal for their positions).
    */
   #mustSequence = false;
   #watch: Disposable | undefined;
@@ -129,8 +129,9 @@ export class Consumer<Tx> implements StreamConsumer {
     this.drain();
     const caller = [...this.#state.batches.values()].find((batch) => batch.mayBeCaller);
     if (caller === undefined) return this.#done;
-    // The caller may be a handler, which would deadlock if it awaited its own end. If its batch is still running after
-    // `OWN_STOP_MS`, resolve early. Otherwise it was not awaiting this call, so wait for the full stop.
+    // A handler may have called `stop()`, and would deadlock if it awaited its own end. So resolve early if that
+    // handler's batch is still running after `OWN_STOP_MS`. If the batch has ended by then, the handler was not
+    // awaiting `stop()`, so wait until the consumer has stopped.
     return new Promise((resolve) => {
       const timer = after(this.#config.log.context.env, OWN_STOP_MS, () => caller.outcome ?? resolve());
       void this.#done.finally(() => timer[Symbol.dispose]()).then(resolve);
@@ -154,9 +155,9 @@ export class Consumer<Tx> implements StreamConsumer {
   // biome-ignore lint/suspicious/noConfusingVoidType: most stores yield nothing
   readonly #onWakeup = (news?: StreamNews | void): void => {
     if (news) this.#latest.add(news);
-    // While partitions collect events for fuller batches, the next round is delayed. The kept snapshot proposes
-    // positions only for the events that existed when it was loaded. Discard it, so that the round loads a snapshot
-    // that includes the new events.
+    // While the consumer waits for more events to fill its batches, the next round is delayed. The snapshot in
+    // `#latest` proposes positions only for the events that were pending when it was loaded. Discard it, so that the
+    // round loads a snapshot that also covers the new events.
     if (this.#state.gathersUntil > this.#state.now && this.#config.log.store.sequence !== undefined)
       this.#latest.forget();
     this.#expectsEvents = true;
@@ -245,7 +246,8 @@ export class Consumer<Tx> implements StreamConsumer {
     this.#expectsEvents = this.#mustSequence = this.#latest.isNew = false;
     this.#watch?.[Symbol.dispose]();
     if (sequences) await log.sequence();
-    // A handler's transaction changes the stored cursor, so the consumer's copy of it is then outdated.
+    // A batch's `isAtLeastOnce` is false if its handler's transaction may have committed. That transaction also writes
+    // the cursor, so the consumer's copy may be outdated and must be loaded again.
     const mustLoad = cursors.isInDoubt || [...this.#state.batches.values()].some((batch) => !batch.isAtLeastOnce);
     const estimate = mustLoad ? undefined : this.#latest.estimate(log.name, this.#state.now, settings.ttlMs);
     const slots = cursors.choose(this.#state.batches.keys(), this.#state.room, log.nowMs);
@@ -255,8 +257,8 @@ export class Consumer<Tx> implements StreamConsumer {
       if (isAnswered || this.#state.gathersUntil > this.#state.now) return this.#rest(estimate);
     }
     const sentAt = this.#state.now;
-    // After a failed round, do not ask the store to propose positions for pending events. That step may be what keeps
-    // failing, and the outcomes of batches can be stored without it.
+    // The second argument of `load` asks the store to propose positions for pending events. It is false after a failed
+    // round, because the proposal may be what keeps failing. The outcomes of batches can be stored without it.
     const view = { snapshot: await log.load(cursors.selections(slots), this.#state.isWorking && !isRetry), sentAt };
     if (view.snapshot.group(name) === undefined) return this.#onMissing(this.#group!);
     if (this.#learn(view, slots) && !(await this.#act(view, slots))) this.#rest(view);
@@ -282,19 +284,20 @@ export class Consumer<Tx> implements StreamConsumer {
   }
 
   /**
-   * Stores the outcomes of finished batches, and claims new batches. Returns true if a new snapshot came back, from
-   * which the next round can plan.
+   * Stores the outcomes of finished batches, and claims new batches. Returns true if the store's response includes a
+   * new snapshot. The next round can then plan its writes from that snapshot.
    */
   async #act(view: View, slots: readonly number[] | undefined, isEstimate = false): Promise<boolean> {
     const { log, settings } = this.#config;
     const { changes, others, wakes } = this.#planner.plan(view.snapshot, this.#group!);
-    // With no records to write, a request is needed only to apply `numbering`, the proposed positions of pending
-    // events. If the snapshot is only an estimate and partitions are collecting events for fuller batches, the
-    // numbering can wait for the request that claims those partitions.
+    // If there are no records to write, a request would only store `numbering`, the proposed positions of pending
+    // events. Skip that request if the snapshot is only an estimate and the consumer is waiting for more events to fill
+    // its batches. The later request that claims those batches also numbers the events.
     const mayWait = isEstimate && this.#state.gathersUntil > this.#state.now;
     if (changes.length + others.length === 0 && (view.snapshot.state.numbering === undefined || mayWait)) return false;
-    // `mayBeLost` lets the store respond before a write is on disk. That is safe unless the write stores a batch's
-    // outcome. If a server crash loses a claim, the cursor's version no longer matches, so its batch cannot commit.
+    // `mayBeLost` lets the store respond before a write is on disk. A write that stores a batch's outcome must be
+    // durable, so it does not set the flag. Losing a claim in a server crash is safe: the stored cursor then has a
+    // different version than the batch expects, so the batch cannot commit.
     const own = changes.map(({ cursor }) => ({
       ...writeOf(log.context.env, cursor, cursor.value),
       mayBeLost: !this.#state.batches.has(cursor.slot),

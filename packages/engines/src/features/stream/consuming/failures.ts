@@ -95,7 +95,11 @@ export class Failures<Tx> {
     return movedTo({ ...cursor, error: this.#stored(failure) }, event.offset);
   }
 
-  /** @param event Undefined if no event is the cause. */
+  /**
+   * Emits a warning, and returns a cursor that stops the partition until `redrive()` or `skip()` is called.
+   *
+   * @param event The event that caused the failure, or undefined if no event did.
+   */
   stop(cursor: Cursor, event: StoredStreamEvent | undefined, error: unknown): Cursor {
     const failure = this.#failureOf(error);
     const message = `${this.#subject} has stopped partition ${this.#partition} until redrive() or skip(): ${failure.message}`;

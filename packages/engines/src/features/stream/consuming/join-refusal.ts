@@ -10,7 +10,11 @@ import { describeEvents } from './work.ts';
 export class JoinRefusal {
   failure: ProcessTask['failure'];
 
-  /** @param refusal The error of the attempt to join, or undefined if the consumer has joined. */
+  /**
+   * Records the result of an attempt to join the group.
+   *
+   * @param refusal The attempt's error, or undefined if the consumer has joined.
+   */
   set<Tx>(config: ConsumerConfig<Tx>, refusal: unknown): void {
     const { context } = config.log;
     const error = refusal === undefined ? undefined : reasonOf(refusal);

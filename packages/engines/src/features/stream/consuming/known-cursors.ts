@@ -94,8 +94,9 @@ export class KnownCursors {
   }
 
   /**
-   * Selects what to load from the store: the cursors and renewals of these partitions, and the record in which a
-   * consumer asks the others for a partition (`Request`).
+   * Returns what to load from the store: the cursors and claim renewals of the partitions in `slots`, or of all
+   * partitions if it is undefined. The result also selects the group's `Request` record, in which a consumer asks the
+   * others to leave it a partition. That record is in the renewals' set, in the slot after the last partition.
    */
   selections(slots: readonly number[] | undefined): StreamSelection[] {
     return [
@@ -123,7 +124,10 @@ export class KnownCursors {
     this.#loadedIn[cursor.slot] = this.#round;
   }
 
-  /** Whether this round has loaded the cursor, together with the renewal of its claim. */
+  /**
+   * Whether this round has loaded the cursor of `slot`. If so, it has also loaded the record in which the partition's
+   * holder renews its claim.
+   */
   isFresh(slot: number): boolean {
     return this.#loadedIn[slot] === this.#round;
   }

@@ -1,7 +1,9 @@
 /**
  * Keeps a consumer's latest snapshot of the stream, and the new events that wake-ups have announced since. If the store
- * has `exchange`, the consumer plans a round from these instead of loading first. An outdated plan is safe: each write
- * is conditional on the versions of the header and of its cursor, and the response shows which events exist.
+ * has the method `exchange`, the consumer plans a round from this data instead of loading a new snapshot first.
+ *
+ * A plan from outdated data is safe. Each write succeeds only if the stream's header and the written cursor still have
+ * the expected versions, and the response shows which events exist.
  */
 import { Instant } from '@quorate/patterns/base';
 import type { StreamNews, StreamNumbering, StreamState } from '../../../ports/stream-store.ts';
@@ -9,17 +11,23 @@ import { Snapshot } from '../storage/records.ts';
 
 export interface View {
   readonly snapshot: Snapshot;
-  /** A local time just before the store's clock showed the snapshot's `nowMs`. */
+  /**
+   * The local monotonic time at which the request for the snapshot was sent. The store read its clock for the
+   * snapshot's `nowMs` just after that. `estimate` advances both times by the same amount.
+   */
   readonly sentAt: Instant;
 }
 
 export class LatestSnapshot {
-  /** Whether the snapshot came with the previous round's writes, so that the next round need not load again. */
+  /**
+   * Whether the snapshot came in the response to the previous round's writes. If so, the next round need not load one.
+   */
   isNew = false;
   #latest: (View & { readonly receivedAt: Instant; readonly offsets: number[] }) | undefined;
   /**
-   * The positions that the latest wake-up has proposed for pending events. Only one call of `estimate` uses them,
-   * because the wake-up may concern another stream of the same name.
+   * The positions that pending events would get if they were numbered, according to the latest wake-up. Only the next
+   * call of `estimate` uses them. They are not kept longer, because the wake-up may have come from another stream with
+   * the same name.
    */
   #announced: StreamNumbering | undefined;
 
@@ -49,8 +57,8 @@ export class LatestSnapshot {
   }
 
   /**
-   * Returns the numbering for an estimate, and clears `#announced`, the numbering from the latest wake-up. That one is
-   * returned if it can still be applied and numbers more events than the snapshot's. Otherwise the snapshot's is.
+   * Returns the numbering for an estimate, and clears `#announced`. It returns `#announced` if that numbering can still
+   * be applied, and numbers more events than the snapshot's `numbering`. Otherwise it returns `numbering`.
    */
   #takeNumbering({ head, offsets, numbering }: StreamState): StreamNumbering | undefined {
     const announced = this.#announced;

@@ -54,8 +54,8 @@ export class RoundPlanner<Tx> {
         this.#state.warn('has fallen behind keepMaxMs and has missed events: seek or skip');
     }
     const free = unread.filter((cursor) => this.#isClaimable(cursor, nowMs));
-    // Collecting events for fuller batches saves requests, which cost nothing on an in-process backend. The delay would
-    // also force tests with fake timers to advance the clock.
+    // Waiting for more events makes batches fuller, and so saves requests. Do not wait on an in-process backend.
+    // Requests cost nothing there, and the delay would force tests with fake timers to advance the clock.
     const gathers = log.context.backend.isInProcess !== true && !isLone(free, offsets);
     const ready = inTurn(gathers ? free.filter((cursor) => this.#hasGathered(cursor, snapshot)) : free);
     const request = snapshot.record<Request>(renewalsOf(group.name), offsets.length);
@@ -98,9 +98,11 @@ export class RoundPlanner<Tx> {
   }
 
   /**
-   * Returns the cursor from which a round plans: the outcome of the partition's finished batch, or else `stored`
-   * without any claim of this consumer. Returns undefined while the batch is running, or while the cursor is in
-   * `#blocked`. A running batch whose claim is gone is interrupted.
+   * Returns the cursor that this round uses for a partition. If the partition's batch has finished, that is the batch's
+   * outcome. Otherwise it is `stored`, with any claim of this consumer removed.
+   *
+   * Returns undefined while the batch is running, or while the cursor is in `#blocked`. If a running batch has lost its
+   * claim, this method also interrupts the batch.
    */
   #settled(stored: Versioned<Cursor>): Versioned<Cursor> | undefined {
     const batch = this.#state.batches.get(stored.slot);
@@ -120,7 +122,7 @@ export class RoundPlanner<Tx> {
       : stored;
   }
 
-  /** Returns whether this round has loaded a cursor. If not, it schedules a round that does. */
+  /** Returns whether the cursor was loaded in this round. If it was not, this schedules a round that loads it. */
   #isCurrent({ slot }: Candidate): boolean {
     if (this.#cursors.isFresh(slot)) return true;
     this.#cursors.doubt('unread');

@@ -1,6 +1,7 @@
 /**
  * Balances partitions between the consumers of a group. A busy consumer claims a partition again in the write that ends
- * its previous claim. So a consumer with too few partitions stores a `Request`, and a busier one leaves it one.
+ * its previous claim, so other consumers never find that partition free. A consumer with too few partitions therefore
+ * stores a `Request`. A consumer with more partitions then leaves one of them unclaimed.
  */
 import type { StreamWrite } from '../../../ports/stream-store.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
@@ -9,8 +10,8 @@ import { type Request, type Versioned, writeOf } from '../storage/records.ts';
 import type { Candidate } from './claims.ts';
 
 /**
- * Whether another consumer has claimed at least two more of the `candidates` than the `held` partitions of `consumer`.
- * Only then does moving a partition to `consumer` even out the load.
+ * Whether another consumer has claimed at least `held + 2` of the `candidates`, where `held` is the number of
+ * partitions that `consumer` holds. Only then does moving a partition to `consumer` even out the load.
  */
 function isOutnumbered(candidates: readonly Candidate[], consumer: string, held: number): boolean {
   const counts = new Map<string, number>();
@@ -20,7 +21,10 @@ function isOutnumbered(candidates: readonly Candidate[], consumer: string, held:
   return Math.max(0, ...counts.values()) >= held + 2;
 }
 
-/** Whether a consumer that could hold `count` partitions must leave one of them to the author of `request`. */
+/**
+ * Whether `consumer` must leave one partition unclaimed for the consumer that stored `request`. `count` is the number
+ * of partitions that `consumer` would hold otherwise.
+ */
 export const mustShare = (request: Request | undefined, consumer: string, count: number, nowMs: number): boolean =>
   request !== undefined && request.consumer !== consumer && request.untilMs > nowMs && count >= request.held + 2;
 

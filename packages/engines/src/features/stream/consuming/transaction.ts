@@ -1,6 +1,6 @@
 /**
- * Implements `batch.transaction()` and `batch.complete()`. The cursor is the last write of the transaction. So a
- * process that stalls in the application's work holds no lock on it, and another consumer can claim the partition.
+ * Implements `batch.transaction()` and `batch.complete()`. The transaction updates the cursor last. So a process that
+ * stalls in the application's work holds no lock on the cursor, and another consumer can claim the partition.
  */
 import { Instant } from '@quorate/patterns/base';
 import type { StreamWrite } from '../../../ports/stream-store.ts';
@@ -21,7 +21,10 @@ interface Config<Tx> {
 }
 
 export class BatchTransaction<Tx> {
-  /** Set once a transaction has tried to move the cursor. */
+  /**
+   * Whether the handler's transaction may have committed. It is set just before the transaction moves the partition's
+   * cursor past the batch.
+   */
   mayBeCommitted = false;
   isCommitted = false;
   readonly #config: Config<Tx>;
@@ -55,8 +58,10 @@ export class BatchTransaction<Tx> {
   /**
    * Waits for the handler's last call of `batch.transaction()` or `batch.complete()`, and rejects if that call has
    * failed. It rejects even if the handler ignored the error, because the batch must not be acknowledged without its
-   * writes. After `batch.complete()` the application commits, so this method also rejects if the stored cursor is
-   * unchanged.
+   * writes.
+   *
+   * With `batch.complete()`, the application commits the transaction itself. An unchanged cursor in the store means
+   * that it has not committed, so this method rejects in that case too.
    */
   async ended(): Promise<void> {
     await this.#latest;

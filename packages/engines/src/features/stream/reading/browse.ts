@@ -15,7 +15,7 @@ export interface StreamBrowseOptions {
   readonly from?: number | Date | undefined;
   /** Goes from newer to older events. Default false. */
   readonly reverse?: boolean | undefined;
-  /** The most events, up to 1,000. A page also ends at about 1 MiB. Default 100. */
+  /** The maximum number of events in the page, up to 1,000. A page also ends at about 1 MiB. Default 100. */
   readonly limit?: number | undefined;
 }
 

@@ -136,8 +136,8 @@ export class Feed<Tx> {
   }
 
   /**
-   * Appends `page` to `#events`. It first drops the oldest events until the rest are within the size limits of one
-   * page.
+   * Appends `page` to `#events`. Before that, it drops the oldest events until `#events` is within `STREAM_PAGE_MAX`
+   * and `STREAM_READ_MAX_BYTES`.
    */
   #keep(page: readonly StoredStreamEvent[]): void {
     if (page.length > 0) this.#workedAt = this.#log.context.env.clock.monotonic();

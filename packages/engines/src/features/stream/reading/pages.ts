@@ -1,4 +1,4 @@
-/** `stream.read()`: events by position, without a group. */
+/** Implements `stream.read()`, which reads events in the order of their positions, without a consumer group. */
 import { offAbort, onAbort } from '@quorate/patterns/base';
 import type { StoredStreamEvent } from '../../../ports/stream-store.ts';
 import { retry } from '../../../runtime/async/retry.ts';

@@ -23,7 +23,7 @@ export class Reader<Tx> {
    * starts at the earliest event and has read none yet.
    */
   #last: Mark | undefined;
-  /** For a reader of one key: the events after `#last` up to this position have other keys. */
+  /** The position up to which a reader of one key has searched. It has no unread events up to this position. */
   #searched = 0;
   #trimmed = 0;
 
@@ -37,7 +37,7 @@ export class Reader<Tx> {
     return Math.max(this.#searched, this.#last?.position ?? this.#trimmed);
   }
 
-  /** Where the reader continues. */
+  /** The reader's current position. The next read starts after it. */
   get mark(): Mark {
     return this.#last?.position === this.#position ? this.#last : { position: this.#position };
   }
@@ -89,8 +89,9 @@ export class Reader<Tx> {
       return page.events.length === 0 ? [] : this.accept(page.events);
     }
     await this.refresh();
-    // The event after `after` was missing. A reader that starts at the earliest event and has read none yet simply
-    // continues, because `refresh` has moved it past the trimmed events. Any other reader has missed events.
+    // The next event was missing. That is not an error if the reader starts at the earliest event and has read none
+    // yet, because `refresh` has just moved such a reader past the trimmed events. For any other reader, it means that
+    // events were trimmed or lost before they were read.
     if (this.#position !== after || !this.hasMore) return [];
     if (after < this.#trimmed) throw trimmedError(this.#log.name, `position ${after + 1}`, this.#trimmed + 1);
     throw this.#diverged(`has lost the events after position ${after}`);
@@ -113,7 +114,8 @@ export class Reader<Tx> {
       (events.length === 0 && positions.length > 0)
     )
       return undefined;
-    // The positions of one key are not consecutive, so a trimmed event leaves no visible gap. Check the header instead.
+    // The positions of one key are not consecutive, so a trimmed event leaves no visible gap. To detect one, compare
+    // `after` with the trimmed position in the stream's header.
     const mayBeTrimmed = this.#last !== undefined && log.keepMs < Infinity;
     if (after < (mayBeTrimmed ? (await log.load()).header.value.trimmed : this.#trimmed)) return undefined;
     const isComplete = events.length === positions.length && positions.length < STREAM_PAGE_MAX;

@@ -17,7 +17,7 @@ import type { Log } from './log.ts';
 import type { Upkeep } from './upkeep.ts';
 
 const ATTEMPTS_MAX = 3;
-/** Calls are merged up to this size, which every backend accepts in one request. */
+/** The size limit for merging `append()` calls into one request. Every backend accepts a request of this size. */
 const MERGED_MAX_BYTES = 2 ** 20;
 const EVENT_OVERHEAD = 256;
 /**
@@ -42,7 +42,7 @@ interface QueuedCall extends Call {
 
 interface Request {
   readonly id: string;
-  /** The errors of the calls that failed. It never rejects. */
+  /** Resolves with the error of each call that has failed. This promise never rejects. */
   readonly errors: Promise<ReadonlyMap<Call, unknown>>;
 }
 
@@ -88,8 +88,10 @@ const hasUnknownOutcome = (error: unknown): boolean => error instanceof EngineEr
 
 /**
  * Sends the appends that are not in a transaction, in the order of the calls. The calls that arrive during a request
- * share the next request. In a versioned stream, a request can block on a key that a transaction has locked. So there
- * each call has its own request, and waits only for earlier calls with the same keys.
+ * share the next request.
+ *
+ * In a versioned stream, each call has its own request instead, and waits only for earlier calls with the same keys.
+ * The reason is that a request to such a stream can block on a key that a transaction has locked.
  */
 export class Appender<Tx> {
   readonly #log: Log<Tx>;
@@ -98,7 +100,7 @@ export class Appender<Tx> {
   #outages = 0;
   #lastOutage: unknown;
   #barrier: Promise<unknown> | undefined;
-  /** The latest shared request, while it is in flight. */
+  /** The latest request that `#batcher` has sent. Undefined once that request has ended. */
   #inFlight: Request | undefined;
   #producer: string | undefined;
   #count = 0;
@@ -151,7 +153,10 @@ export class Appender<Tx> {
     return done;
   }
 
-  /** Sends the calls in one request, and returns a promise for each. Resolves when the next request may be sent. */
+  /**
+   * Sends the calls in one request. Resolves when the next request may be sent, which can be before this one has ended.
+   * So the result is an array with a promise for each call's outcome.
+   */
   async #send(calls: readonly QueuedCall[]): Promise<Promise<undefined>[]> {
     if (this.#barrier !== undefined) await this.#barrier;
     const previous = this.#inFlight;
@@ -178,9 +183,11 @@ export class Appender<Tx> {
   }
 
   /**
-   * Writes the calls, and returns the errors of those that failed. `previous` is the preceding request, if it is still
-   * in flight. The calls are then sent immediately, and the store applies them only if it has applied `previous`. If
-   * this early request fails, the calls are sent again after `previous` has ended.
+   * Writes the calls, and returns the errors of those that failed.
+   *
+   * @param previous The preceding request, if it is still in flight. The calls are sent without waiting for it, and the
+   * store applies them only if it has applied `previous`. If that attempt fails, the calls are sent again after
+   * `previous` has ended.
    */
   async #writeAfter(
     previous: Request | undefined,

@@ -11,7 +11,7 @@ export interface Handle<Tx> {
   readonly log: Log<Tx>;
   readonly upkeep: Upkeep<Tx>;
   readonly appender: Appender<Tx>;
-  /** Set by the first live reader. */
+  /** The end of the stream, which its live readers share. The first live reader creates it. */
   feed?: Feed<Tx>;
 }
 

@@ -3,9 +3,12 @@ import { Batcher, nextMicrotask } from '@quorate/env/async';
 import { STREAM_PAGE_MAX, type StreamStore } from '../../../ports/stream-store.ts';
 import { viewOf } from '../../../runtime/intercept.ts';
 
-/** The most streams that may use one `listingStore` concurrently. */
+/** The most streams that a caller may inspect concurrently through one `listingStore`. */
 export const LISTED_MAX = 100;
-/** The most sets of records in one request. Each can have a record for every partition. */
+/**
+ * The most record sets, such as the cursors of one group, that one `loadMany` request selects. Each set can have a
+ * record for every partition.
+ */
 const SETS_MAX = 500;
 /**
  * The most concurrent calls of `store.sequence`, which assigns positions to one stream's pending events. Each call

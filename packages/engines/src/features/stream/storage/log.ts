@@ -22,7 +22,7 @@ import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { hasRetention, PARTITIONS_DEFAULT, type StreamSettings } from '../options.ts';
 import { type Header, Snapshot, type Versioned, writeOf } from './records.ts';
 
-/** The most attempts of `Log.change` if its writes keep conflicting. With the pauses, they take about ten seconds. */
+/** How many times `Log.change` tries its writes while they keep conflicting. All attempts take about ten seconds. */
 const CONFLICTS_MAX = 60;
 /**
  * This many conflicts are retried without a pause. Groups that start together all write the header, and one of them
@@ -98,7 +98,7 @@ export class Log<Tx> {
     return this.#last?.isVersioned === false ? false : undefined;
   }
 
-  /** Whether `open()` has nothing to do. */
+  /** Whether the stream is known to exist, with the application's retention stored. If so, `open()` does nothing. */
   get isOpen(): boolean {
     return this.#isOpen;
   }
@@ -108,7 +108,7 @@ export class Log<Tx> {
     return this.settings.versioned === true || this.#last?.isVersioned === true;
   }
 
-  /** The age from which events can be deleted, according to the latest load. */
+  /** How long the stream keeps its events, as of the latest load. Infinity if they never expire, or before any load. */
   get keepMs(): number {
     return this.settings.versioned ? Infinity : (this.#last?.keepMs ?? Infinity);
   }
@@ -171,10 +171,12 @@ export class Log<Tx> {
   }
 
   /**
-   * Applies `writes` in one round trip, together with the snapshot's `numbering`, which gives pending events their
-   * positions. If the store supports it, the same round trip reads the events of each write's `thenRead`, and loads a
-   * new snapshot with the `wanted` records. If no snapshot is returned, the `plannedOffsets` of the given snapshot are
-   * now the partitions' last offsets.
+   * Applies `writes` in one round trip. It also stores the snapshot's `numbering`, which gives pending events their
+   * positions.
+   *
+   * If the store supports it, the same round trip reads the events that each write's `thenRead` selects, and loads a
+   * new snapshot with the `wanted` records. If the result has no snapshot, the caller can take the partitions' last
+   * offsets from the `plannedOffsets` of the snapshot that it has passed.
    */
   async exchange(
     { header, state: { numbering } }: Snapshot,
@@ -251,7 +253,10 @@ export class Log<Tx> {
     return ranges.length === 0 ? [] : this.request((store) => store.read(this.name, ranges, sizeMax));
   }
 
-  /** Returns the event after each offset or position, without its body. */
+  /**
+   * Returns the first event after each of the `places`, without its body. A place is an offset in a partition, or a
+   * position in the stream if it has no `partition`.
+   */
   async peek(places: readonly Omit<StreamRange, 'limit'>[]): Promise<(StoredStreamEvent | undefined)[]> {
     const distinct = [...new Map(places.map((place) => [`${place.partition} ${place.after}`, place])).values()];
     const found = new Map<string, StoredStreamEvent>();
@@ -294,7 +299,7 @@ export class Log<Tx> {
     return retry(env, attempt, { delayMs, retryIf: (error) => error === CONFLICT });
   }
 
-  /** @param next Returns undefined to leave the header as it is. */
+  /** Replaces the stream's header with the one that `next` returns. If `next` returns undefined, nothing is written. */
   async changeHeader(next: (snapshot: Snapshot) => Header | undefined | Promise<Header | undefined>): Promise<void> {
     await this.change([], async (snapshot) => {
       const header = await next(snapshot);

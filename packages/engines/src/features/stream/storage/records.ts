@@ -46,7 +46,7 @@ export interface Header {
   readonly trimmed: number;
   /** The time of the last trimmed event. Missing if that event was trimmed while the header had format 1. */
   readonly trimmedMs?: number | undefined;
-  /** `trimmed` as an offset for each partition. */
+  /** For each partition, the offset of its last event at or before the position `trimmed`. */
   readonly floors: readonly number[];
   readonly groups: readonly Group[];
 }
@@ -61,7 +61,10 @@ export interface Group {
   readonly id?: string | undefined;
   /** When the group got its `start`. Missing in format 1. */
   readonly sinceMs?: number | undefined;
-  /** Set if the group was started or moved at a time that was still in the future. The group skips older events. */
+  /**
+   * The time from which the group handles events. It skips older ones. Set only if the group's start or seek named a
+   * time in the future.
+   */
   readonly notBeforeMs?: number | undefined;
   readonly isPaused?: true | undefined;
   readonly owner?: StreamGroupOwner | undefined;
@@ -84,12 +87,12 @@ export interface Removal {
 
 export interface Cursor {
   readonly epoch: string;
-  /** The group has handled the partition's events up to this one. */
+  /** The group has handled the partition's events up to and including this offset. */
   readonly offset: number;
   /**
-   * The claim of the consumer that holds the partition. That consumer extends it with a `ClaimRenewal`, which names the
-   * version that the cursor had when it was claimed. A seek or skip changes the cursor's version, so it saves the
-   * earlier one in `renewedAs`, and the renewals still count.
+   * The claim of the consumer that holds the partition. The consumer extends it with a `ClaimRenewal`, which names the
+   * version that the cursor had when it was claimed. A seek or skip gives the cursor a new version. `renewedAs` then
+   * keeps the version from the time of the claim, so that the consumer's renewals still match.
    */
   readonly claim?: { readonly consumer: string; readonly untilMs: number; readonly renewedAs?: number } | undefined;
   /** When the partition was last claimed. */
@@ -103,11 +106,13 @@ export interface Cursor {
   /** The most events in the next batch. A failure halves it, to find the failing event. Each success doubles it. */
   readonly sizeMax?: number | undefined;
   readonly isStopped?: true | undefined;
-  /** The last error. Its details are dropped when `offset` moves. */
+  /**
+   * The partition's last error. When `offset` moves, the error's `details` are dropped, but its message and time stay.
+   */
   readonly error?: Failure | undefined;
 }
 
-/** The last error of a partition. A cursor stores it as `packFailure` returns it. */
+/** The last error of a partition. `packFailure` encodes it before it is stored in the partition's cursor. */
 export interface Failure {
   readonly message: string;
   readonly atMs: number;
@@ -119,7 +124,7 @@ export function packFailure(values: Values, failure: Failure): Failure {
   try {
     return values.pack(stored, ['details']);
   } catch {
-    // The codec has failed, and the cursor must be stored nevertheless.
+    // The codec could not encode the details. Drop them, because the cursor must still be stored.
     return { ...stored, details: undefined };
   }
 }
@@ -129,13 +134,16 @@ export function unpackFailure(values: Values, stored: Failure): Failure {
   return { message: values.inspectText(message), atMs, details: details && readableError(details) };
 }
 
-/** Extends a claim until `untilMs`. It counts only for the cursor that was claimed with `version`. */
+/** Extends a consumer's claim until `untilMs`. It applies only if the cursor had this `version` when it was claimed. */
 export interface ClaimRenewal {
   readonly version: number;
   readonly untilMs: number;
 }
 
-/** A request by a consumer that holds only `held` partitions: a busier consumer should leave one partition to it. */
+/**
+ * A consumer's request that a busier consumer leave one partition to it. `held` is the number of partitions that the
+ * requesting consumer holds.
+ */
 export interface Request {
   readonly consumer: string;
   readonly held: number;
@@ -156,7 +164,10 @@ export class Snapshot {
   readonly header: Versioned<Header>;
   readonly #records = new Map<string, StreamRecord>();
 
-  /** @param known The header of an earlier load, whose value the store need not return again. */
+  /**
+   * @param known The header from an earlier load. Its value is reused if the header's version is unchanged, because the
+   * store may then omit the value.
+   */
   constructor(stream: string, state: StreamState, known?: Versioned<Header>) {
     this.state = state;
     for (const record of state.records) this.#records.set(`${record.slot} ${record.set}`, record);
@@ -164,7 +175,8 @@ export class Snapshot {
     let value: Header | undefined = version > 0 && version === known?.version ? known.value : text && JSON.parse(text);
     if (value !== undefined && value.format > FORMAT)
       throw new EngineError('unsupported', `stream ${stream} was written by a newer release of Quorate: upgrade`);
-    // A header can arrive just after its stream has been deleted.
+    // Use an empty header if the stored header is missing, or has a different number of partitions than the stream. The
+    // numbers differ if the stream has just been deleted and the load has still returned its header.
     if (value?.floors.length !== state.offsets.length)
       value = { format: FORMAT, trimmed: 0, floors: state.offsets.map(() => 0), groups: [] };
     this.header = {
@@ -180,7 +192,10 @@ export class Snapshot {
     return this.state.offsets.length;
   }
 
-  /** The last offset of each partition, once the state's numbering has been applied. */
+  /**
+   * The last offset that each partition will have once the pending events in `state.numbering` have been numbered.
+   * Without `state.numbering`, these are the current last offsets.
+   */
   get plannedOffsets(): readonly number[] {
     return (this.state.numbering ?? this.state).offsets;
   }
@@ -189,12 +204,18 @@ export class Snapshot {
     return this.partitions > 0;
   }
 
-  /** The age from which events can be deleted by a process that appends to this stream or consumes it. */
+  /**
+   * The age at which events can be deleted, including the fallback `Header.defaultKeepMs`. It applies in processes that
+   * append to this stream or consume it.
+   */
   get keepMs(): number {
     return this.#retention(this.header.value.keepMs ?? this.header.value.defaultKeepMs);
   }
 
-  /** Like `keepMs`, but ignores `Header.defaultKeepMs`. Processes that neither append nor consume trim with this. */
+  /**
+   * Like `keepMs`, but ignores `Header.defaultKeepMs`. A process uses this age for trimming if it neither appends to
+   * the stream nor consumes it.
+   */
   get chosenKeepMs(): number {
     return this.#retention(this.header.value.keepMs);
   }
@@ -242,8 +263,9 @@ export class Snapshot {
 }
 
 /**
- * Returns the cursor that applies in the group's current epoch. A missing cursor, or one from before a seek, is
- * replaced by the group's start. Its claim is kept, so that the replay waits until the old batch has ended or expired.
+ * Returns the cursor that applies in the group's current epoch. If the stored cursor is missing or from before a seek,
+ * the result is a cursor at the group's start. The result keeps the stored cursor's claim. So after a seek, no events
+ * are delivered until the batch in progress has ended or its claim has expired.
  */
 export function inEpoch({ epoch, start }: Group, stored: Versioned<Cursor | undefined>): Versioned<Cursor> {
   if (stored.value?.epoch === epoch) return stored as Versioned<Cursor>;
@@ -252,8 +274,9 @@ export function inEpoch({ epoch, start }: Group, stored: Versioned<Cursor | unde
 }
 
 /**
- * Converts a header from format 1, where a stream without `keepMs` kept its events for seven days. `defaultKeepMs`
- * preserves that. A dead-letter stream instead loses its `keepMs`, which the application had not chosen.
+ * Converts a header from format 1. In that format, a stream without `keepMs` kept its events for seven days, so the
+ * result has that time as `defaultKeepMs`. A dead-letter stream gets no such default. Its `keepMs` is also removed,
+ * because the application had not chosen that value.
  */
 function fromFormat1(stream: string, header: Header): Header {
   if (stream.includes('/dead/')) return { ...header, format: FORMAT, keepMs: undefined };

@@ -22,14 +22,14 @@ const DELETIONS_MAX = 5;
 export const removalsOf = (snapshot: Snapshot): readonly Removal[] =>
   snapshot.record<Removal[]>(REMOVED, 0).value ?? [];
 
-/** Returns whether the group existed. */
+/** Removes a consumer group with its cursors and dead letters. Returns whether the group existed. */
 export async function removeGroup<Tx>(log: Log<Tx>, name: string): Promise<boolean> {
   const existed = await unlist(log, (group) => group.name === name);
   await deleteRemains(log, name);
   return existed;
 }
 
-/** Returns whether the stream existed. */
+/** Deletes a stream with its groups and events. Returns whether the stream existed. */
 export async function deleteStream<Tx>(log: Log<Tx>): Promise<boolean> {
   let latest = await log.loadLatest();
   const existed = latest.exists;
@@ -48,9 +48,9 @@ export async function deleteStream<Tx>(log: Log<Tx>): Promise<boolean> {
 }
 
 /**
- * Deletes the events that an operator saw, and returns their number. These are the events up to `seen.position` that
- * were appended by `seen.untilMs`. The time limit protects a later stream with the same name. If no event is left, the
- * stream itself is removed. Deletes nothing while the stream has a group.
+ * Deletes the events that a user has seen on the dashboard, and returns their number. These are the events up to
+ * `seen.position` that were appended no later than `seen.untilMs`. The time limit protects a later stream with the same
+ * name. If no event is left, the stream itself is removed. Deletes nothing while the stream has a group.
  */
 export async function deleteSeenEvents(
   context: Context<unknown>,
@@ -104,7 +104,7 @@ async function unlist<Tx>(log: Log<Tx>, isRemoved: (group: Group) => boolean): P
   return existed;
 }
 
-/** Deletes the records and dead letters of a group, unless it has been created again. */
+/** Deletes the cursors, renewals and dead letters of a removed group. Does nothing if the group exists again. */
 async function deleteRemains<Tx>(log: Log<Tx>, name: string): Promise<void> {
   const sets = [cursorsOf(name), renewalsOf(name)];
   let isGone = false;

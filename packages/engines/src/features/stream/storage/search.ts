@@ -4,7 +4,7 @@ import { rangesOf, type StoredStreamEvent, type StreamKeySearch } from '../../..
 import type { Log } from './log.ts';
 import type { Snapshot } from './records.ts';
 
-/** About how many events one request of `lastBefore` samples, over all its intervals. */
+/** The approximate limit on the events that one request of `lastBefore` samples, for all its intervals together. */
 const PROBES = 256;
 
 /** The bounds of a search, both inclusive. They are offsets if `partition` is set, and otherwise positions. */
@@ -61,7 +61,10 @@ export function offsetsAt<Tx>(log: Log<Tx>, { header, state }: Snapshot, positio
   return lastBefore(log, intervals, (event) => event.position <= position);
 }
 
-/** Returns the positions of a key's next events. The result may include events of other keys with the same hash. */
+/**
+ * Returns the positions of a key's events after `search.beyond`, or before it if `search.isReversed` is set. The result
+ * may include events of other keys with the same hash.
+ */
 export function positionsOfKey<Tx>(log: Log<Tx>, search: Omit<StreamKeySearch, 'hash'>): Promise<readonly number[]> {
   return log.request((store) => store.find(log.name, { ...search, hash: kafkaHash(search.key) }));
 }

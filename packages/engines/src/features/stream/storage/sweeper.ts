@@ -55,15 +55,19 @@ export function warnOfMaintenance<Tx>({ context, name }: Log<Tx>, error: unknown
 }
 
 /**
- * Whether the backend has a single SQL connection. Sweeps then use no timer, because their requests could become part
- * of a transaction that the application has begun on that connection.
+ * Whether the backend has a single SQL connection. In that case, the sweeper sets no timer. A timer could fire while
+ * the application has a transaction open on that connection, and the sweep's requests would become part of that
+ * transaction.
  */
 const hasOneConnection = <Tx>({ backend }: Context<Tx>): boolean =>
   backend.transactions !== undefined &&
   backend.meters?.pool !== undefined &&
   (backend.meters.pool.connectionsMax ?? 1) === 1;
 
-/** Handles the reminders of all streams, in every coordinator that appends to or consumes any stream. */
+/**
+ * Applies retention to each stream whose reminder is due. A coordinator runs its sweeper once it appends to or consumes
+ * any stream. The sweeper then covers all streams, including those that the coordinator does not use.
+ */
 export class Sweeper<Tx> {
   readonly #context: Context<Tx>;
   #isStarted = false;
@@ -126,7 +130,8 @@ export class Sweeper<Tx> {
       );
       const due = earliest.filter(({ atMs }) => atMs <= nowMs);
       if (due.length === 0) return (earliest[0]?.atMs ?? Infinity) - nowMs;
-      // Start at a random reminder, and list them again after 20. Concurrent sweeps then rarely handle the same stream.
+      // Handle up to 20 reminders from a random starting point, and then list the reminders again. That way, concurrent
+      // sweeps rarely handle the same stream.
       const from = env.random.stream('engine sweeps').below(due.length);
       for (const reminder of due.slice(from, from + 20))
         if (shutdown.phase === 'open') await this.#handle(reminder, nowMs);

@@ -7,15 +7,16 @@ import { maintain, reminderAt, Sweeper, warnOfMaintenance } from './sweeper.ts';
 /** The least time between two runs of the upkeep. */
 const INTERVAL_MS = 10_000;
 /**
- * A reminder is a stored time at which some process deletes the stream's expired events. If the last one is due within
- * this margin, an append stores another, because the last one may be handled before the append has committed.
+ * The safety margin between an append and the stream's reminder, which is the stored time at which some process deletes
+ * expired events. If the reminder is due within this margin, the append stores a new one. Otherwise a process could
+ * handle the old reminder before the append has committed, and the new events would have no reminder.
  */
 const MARGIN_MS = 30_000;
 
 export class Upkeep<Tx> {
   /**
-   * When a consumer should call `run` next, on the monotonic clock. At first that is immediately. Later it is
-   * `Infinity`, unless a run has failed or a call of `run` came too early and was skipped.
+   * When a consumer should call `run()` next, on the monotonic clock. The first call is due immediately. After that the
+   * value is `Infinity`, unless `run()` has failed, or was called too early and did nothing.
    */
   dueAt: number = Number.NEGATIVE_INFINITY;
   readonly #log: Log<Tx>;
@@ -40,8 +41,9 @@ export class Upkeep<Tx> {
   }
 
   /**
-   * Does the work of `beforeAppend` and `run` in the background, after an append in a transaction. That append holds a
-   * connection, so waiting for a second one could deadlock the pool.
+   * Does the work of `beforeAppend` and `run` in the background, after an append in a transaction. The caller must not
+   * wait for that work. Its transaction holds a connection, and waiting for a second connection could deadlock the
+   * pool.
    */
   afterAppendWithin(): void {
     const log = this.#log;
@@ -55,8 +57,8 @@ export class Upkeep<Tx> {
   }
 
   /**
-   * Call it after removing a group or the stream. It schedules a sweep for the reminder that the removal has stored,
-   * and trims the events that were kept only for the removed group.
+   * Trims the events that were kept only for a removed group. Call it after removing a group or the stream. The removal
+   * has stored a reminder, so this also schedules the `Sweeper`, which handles reminders.
    */
   afterRemoval(): void {
     this.#log.context.state(Sweeper<Tx>).expect(Number.POSITIVE_INFINITY);

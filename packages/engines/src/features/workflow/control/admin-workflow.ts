@@ -4,8 +4,8 @@ import type { WorkflowStartOptions } from '../options.ts';
 /** Starts and controls the runs of a workflow without its code or contract. Get it from `shared.admin.workflow()`. */
 export class AdminWorkflow<Tx = never> extends WorkflowClient<unknown, unknown, Tx> {
   /**
-   * Starts a run, like {@link Workflow.start}. The worker that first claims it gives it the newest version, and applies
-   * its `schema` and its codec to the input.
+   * Starts a run, like {@link Workflow.start}. The first worker to claim the run assigns it the newest version. That
+   * worker also applies the workflow's `schema` and its own codec to the input.
    *
    * @example
    * await shared.admin.workflow('orders').start('order-7', { total: 20 });

@@ -34,7 +34,7 @@ export interface OperatorSignal {
  * - `received`: the run has taken it.
  * - `kept`: a worker has accepted it, and no `receive` has taken it yet.
  * - `pending`: it is stored, and its outcome is not known yet.
- * - `late`: the wait or the run has ended without it, or another operator's signal is ahead of it.
+ * - `late`: the `receive` call or the run has ended without it, or another operator's signal is ahead of it.
  * - `rejected`: its schema has rejected it.
  */
 export type OperatorSignalOutcome =
@@ -82,7 +82,10 @@ function outcomeOf(run: Inspected, signal: OperatorSignal, sent: Signal): Operat
   return { kind: job.state === 'delayed' && job.startedAtMs !== undefined ? 'kept' : 'pending' };
 }
 
-/** Sends the signal, unless its `receive` call has ended. Then polls the run for up to `waitMaxMs` for the outcome. */
+/**
+ * Sends an operator's signal, and then polls the run for up to `waitMaxMs` to learn the outcome. If the signal is
+ * addressed to a `receive` call that has already ended, nothing is sent.
+ */
 export async function signalAsOperator(
   context: Context<unknown>,
   runs: WorkflowRuns,

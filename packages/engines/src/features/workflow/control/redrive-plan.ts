@@ -28,29 +28,33 @@ export interface WorkflowPlannedCall
     Pick<PlannedCall, 'action' | 'reason' | 'isUndecided'> {
   /** The idempotency key of a step or transaction after the redrive, or the id of a child's run. */
   readonly key: string | undefined;
-  /** Set if the call belongs to a descendant that the redrive continues: that descendant's run. */
+  /** The descendant run that made this call. Undefined if the call belongs to the redriven run itself. */
   readonly run: { readonly workflow: string; readonly id: string } | undefined;
 }
 
 /** What a redrive would do, from {@link WorkflowRuns.redrivePlan}. */
 export interface WorkflowRedrivePlan {
-  /** The calls of the run and of the children that continue. Empty if a stuck run only resumes where it stopped. */
+  /**
+   * The calls of the run, and of the child runs that the redrive would continue. Empty if the redrive would only resume
+   * a stuck run where it stopped.
+   */
   readonly calls: readonly WorkflowPlannedCall[];
   /** A human-readable description of what runs again. */
   readonly summary: string;
-  /** Set if `redrive()` would reject, with this message. */
+  /** The message of the error with which `redrive()` would reject. Undefined if it would not reject. */
   readonly refusal: string | undefined;
 }
 
 export interface Proposal {
   readonly job: StoredQueueJob;
   /**
-   * The choices to store in the run's payload. Undefined if a stuck run only resumes, without a change to its journal.
+   * The redrive's options, to be stored in the run's payload. Undefined if the redrive only resumes a stuck run and
+   * leaves its journal unchanged.
    */
   readonly choices: RedriveChoices | undefined;
   readonly plan: WorkflowRedrivePlan;
   readonly error: EngineError | undefined;
-  /** Whether no call runs again. */
+  /** True if the redrive would not run any call again. */
   readonly isIdle: boolean;
 }
 
@@ -133,7 +137,7 @@ export async function proposeRedrive(
 /** The combined plan of a run and of the descendants that its redrive continues. */
 interface Family {
   readonly calls: WorkflowPlannedCall[];
-  /** The calls whose child run the redrive would continue, but which has been deleted. */
+  /** The calls whose child run has been deleted, so that the redrive cannot continue it. */
   readonly deleted: WorkflowPlannedCall[];
   /** The calls whose child run the redrive would replace while it is still running. */
   readonly running: WorkflowPlannedCall[];
@@ -238,9 +242,9 @@ function whyNotKept(calls: readonly WorkflowPlannedCall[]): string | undefined {
   const shifting = calls.filter(({ isUndecided }) => isUndecided);
   if (shifting.length > 0)
     return `${listOf(shifting)} cannot be kept, because calls share a name and a result could go to another call. ${advice}`;
-  // `afterUndone: 'keep'` would keep two kinds of call: those whose effect may have been undone, and those made after
-  // the failure. If the run has both, the caller probably means only the first kind, because the second may come from a
-  // `catch` block. So refuse the redrive.
+  // `afterUndone: 'keep'` keeps two kinds of call: those whose effect may have been undone, and those made after the
+  // failure. Refuse the option if the run has both kinds. The operator probably wants to keep only the first kind,
+  // because the second may come from a `catch` block.
   const late = calls.filter(({ reason }) => reason === 'after-failure');
   const hasEarlier = calls.some(({ reason }) => reason === 'after-compensated' || reason === 'before-cleanup');
   if (late.length === 0 || !hasEarlier) return undefined;

@@ -60,8 +60,8 @@ export async function applyProposal(store: RunStore, { job, choices, plan, isIdl
  * Redrives a finished child as part of its parent's redrive.
  *
  * @param wanted The payload with which the parent would start the child now. The input in it may have changed.
- * @param epoch The epoch to use instead of a new one. It is set to repeat an earlier redrive of the child that the
- * child's journal has not recorded.
+ * @param epoch The epoch to use instead of a new one. The caller passes the epoch of an earlier redrive of the child to
+ * repeat that redrive, after a failover has lost it from the parent's history.
  */
 export function redriveChild(
   store: RunStore,
@@ -96,8 +96,9 @@ async function reopen(
   await serverClock.refresh();
   const redrive: Redrive = { ...terms, epoch: terms.epoch ?? nextEpochOf(before), messages };
   const deadline = deadlineOf(serverClock.now(), { deadlineMs: before.deadline?.ms });
-  // A child's payload has a proof of the parent's journal record that started the child. Drop that proof, because an
-  // operator's redrive does not depend on the record. If the parent redrives the child, `changes` has a new `parent`.
+  // A child's payload has `parent.proof`, which identifies the parent's journal record that started the child. Drop the
+  // proof, because an operator's redrive does not depend on that record. If the parent itself redrives the child,
+  // `changes` supplies a new `parent`.
   const parent = before.parent && { ...before.parent, proof: undefined };
   const data = JSON.stringify({ ...before, parent, ...changes, deadline, redrive });
   return store.send(async (isRepeat) => {

@@ -17,12 +17,15 @@ import type { RunStore } from '../storage/run-store.ts';
 const REQUEST = new Operation('workflow.request');
 
 /**
- * The longest pause between two reads of a caller that waits for a reply, once the store has announced a reply. The
- * pause is short, so that all waiting callers wake together and share their reads.
+ * The longest time that a waiting caller delays its next read after the store has announced a reply. Callers can share
+ * a read only if they wake at about the same time, so this limit is low.
  */
 const GAP_MAX_MS = 10;
 const SKIPPING_FRACTION = 0.01;
-/** A caller starts to watch for the run's end only after this time. Most replies come sooner, which saves reads. */
+/**
+ * How long a caller waits for a reply before it also watches for the run's end. Watching costs extra reads, and most
+ * replies arrive within this time.
+ */
 const WATCH_AFTER_MS = 50;
 
 /** What a request needs of its workflow. */
@@ -95,8 +98,8 @@ export class Request {
       store.send(() => store.firstSignals.find(this.#jobId, this.#signal)),
     ]);
     // `isBeforeRestart` means that the run received the earlier request and has restarted since. The run may have
-    // replied just after `#readAddress` looked, so read again. A run replies only before it restarts, so this read is
-    // final.
+    // replied between the read in `#readAddress` and the restart, so read the reply again. A reply that is still
+    // missing will never come, because a run does not reply to a request from before its restart.
     const reply = found ?? (first?.isBeforeRestart ? await store.send(() => this.#read(replyTo)) : undefined);
     if (comparesContent(this.#options)) {
       // Prefer the fingerprint in the reply, because a run forgets its oldest dedupe keys before their replies expire.
@@ -128,7 +131,8 @@ export class Request {
     using _ = this.#replies.listen(this.#jobId, replyTo, () => pacer.wake());
     try {
       for (;;) {
-        // The run may reply and end during a read. So give up only if a read that began after the end finds no reply.
+        // `end` is set once the run has ended or the wait has timed out. The run may reply and end while a read is in
+        // flight. So give up only if `end` was set before the read began, and that read finds no reply.
         const endBefore = end;
         const reply = await this.#read(replyTo).catch((error: unknown) => {
           if (!isTransient(error) || endBefore !== undefined) throw error;
@@ -155,8 +159,8 @@ export class Request {
   }
 
   /**
-   * Waits until the run has finished or is stuck, or `waitMaxMs` has passed. Resolves with the error that `#wait`
-   * throws if the request has no reply by then.
+   * Waits until the run has finished or is stuck, or `waitMaxMs` has passed. Resolves with an error that says which of
+   * these happened. `#wait` throws that error if the request still has no reply.
    */
   async #end(waitMaxMs: number, signal: AbortSignal): Promise<unknown> {
     const isPatient = this.#isSkipping && this.#options.waitMaxMs === undefined;

@@ -135,8 +135,8 @@ export class SignalSender {
     if (result !== 'ended' || signal.start === undefined) return result;
     const code = () => ({ version: limits?.version ?? ANY_VERSION, limits: limits && storedLimits(limits) });
     const job = () => committedRun(store, jobId, this.#schemas?.schema);
-    // `signalOrStart` makes several writes. An earlier one may have been applied, so the outcome of a failure is
-    // unknown.
+    // `signalOrStart` makes several writes. If one fails with a transient error, an earlier one may already have been
+    // applied. So report the outcome as unknown.
     return signalOrStart(store, { id, signal, limits, code, job }).catch((error: unknown) => {
       throw error instanceof EngineError && isTransient(error) ? asUnknown(error) : error;
     });

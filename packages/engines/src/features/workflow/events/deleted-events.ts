@@ -1,7 +1,7 @@
 /**
  * Decides whether retention may have deleted an event that a `waitFor` needs. A stream does not record the keys of
  * deleted events. But a registered wait gets a notice for each event of its key before retention can delete it. So if
- * the wait has no notice of a deleted position, it has lost nothing.
+ * none of the wait's notices names a deleted event, the wait has lost nothing.
  */
 import { kafkaHash } from '@quorate/patterns/partitioning';
 import type { Snapshot } from '../../stream/storage/records.ts';
@@ -10,9 +10,9 @@ import type { Wait } from './marks.ts';
 import type { Topic } from './topic.ts';
 
 /**
- * Returns the stream position up to which retention may delete events without harming a topic's `waitFor` calls. The
- * calls have examined those events, or an operator has accepted their loss, or they came no later than the event that
- * triggered the run.
+ * Returns the stream position up to which a topic's `waitFor` calls no longer need the events. It is the highest of
+ * three positions: the last that the calls have examined, the last whose loss an operator has accepted, and that of the
+ * event that triggered the run.
  */
 function dispensable({ examined, accepted }: Topic, { event }: Origin, stream: string): number {
   return Math.max(examined, accepted, event?.stream === stream ? event.position : 0);
@@ -31,8 +31,9 @@ export function lacksRewound({ header }: Snapshot, { everTaken, taken, accepted 
 }
 
 /**
- * Whether a wait has lost nothing, although retention has deleted events that it had not examined (see `hasGap`). That
- * is certain if the wait would have had a notice for each deleted event with its key, and has had none.
+ * Whether it is certain that a wait needed none of the unexamined events that retention has deleted (see `hasGap`). Two
+ * conditions must hold. The consumer group has checked all those events for the wait's key, and none of the wait's
+ * notices names one of them.
  *
  * @param snapshot A snapshot that includes the cursors of the consumer group `groupName`, which sends the notices.
  * @param announced The event positions in the wait's notices. The notices must have been read after the snapshot.

@@ -13,15 +13,22 @@ import type { Entry, Message, Note, Origin, RememberedEvents, RunData, SearchNot
 import type { Scan } from './scan.ts';
 import { Topic } from './topic.ts';
 
-/** The most topics whose taken events are remembered across restarts of a run. */
+/**
+ * The limit on the number of topics that a restart passes to the next generation of a run. For each of those topics,
+ * the next generation learns which events the `waitFor` calls have already received.
+ */
 const TOPICS_MAX = 500;
 /**
- * A restart remembers the positions of the events that `waitFor` calls have taken. This is the most positions for one
- * topic. Beyond it, the oldest are dropped and the topic's floor rises past them, so later calls get no event up to
- * that floor. Without a limit, each generation would read all the old events again.
+ * The limit on the number of taken events whose positions a restart remembers for one topic. An event is taken once a
+ * `waitFor` call has received it. Beyond this limit, the restart drops the oldest positions and raises `Topic.floor`
+ * past them. Later calls search only after that floor. Without the limit, each generation would read all the old events
+ * again.
  */
 const TAKEN_MAX = 100;
-/** Like `TAKEN_MAX`, for all topics together. The topics that were used last take precedence. */
+/**
+ * The limit on the number of taken events whose positions a restart remembers for all topics together. The positions of
+ * the most recently used topics are kept first.
+ */
 const ALL_TAKEN_MAX = 2000;
 const OUTCOMES: readonly string[] = ['done', 'failed', 'abandoned'];
 
@@ -30,14 +37,17 @@ export interface Wait extends WorkflowEventSource {
   /** The id of the wait. The same call gets a new id after a restart or a redrive. */
   readonly id: string;
   readonly topic: Topic;
-  /** Which events the wait gets notices for. Set once the journal has recorded that the wait is registered. */
+  /**
+   * Which events the wait gets notices for, and so need not search for. Undefined until a journal note records that the
+   * wait has been added to the registry (registry.ts).
+   */
   coverage: SearchNote['coverage'];
 }
 
 /** The progress of a worker's searches for one run's events. It stays in memory while the run is suspended. */
 export interface SearchState {
   origin: Origin | undefined;
-  /** The scan of each `waitFor`, by the key of the call. */
+  /** Each `waitFor` call's search of its stream for a matching event, by the key of the call. */
   readonly scans: Map<string, Scan>;
   /** The revision of each wait's record in the registry (registry.ts), by the id of the wait. */
   readonly revisions: Map<string, bigint>;
@@ -47,7 +57,7 @@ export class EventMarks {
   readonly state: SearchState = { origin: undefined, scans: new Map(), revisions: new Map() };
   /** The number of notices that have been read. */
   notices = 0;
-  /** The waits that have ended, and may still be registered. */
+  /** The waits that have ended, but may still have a record in the registry (registry.ts). */
   readonly ended: Wait[] = [];
   /**
    * A restart remembers at most `TOPICS_MAX` topics and forgets the rest. This is the last time at which a call took an
@@ -60,8 +70,8 @@ export class EventMarks {
   /** The waits that have not ended, by the key of the call. */
   readonly #open = new Map<string, Wait>();
   /**
-   * The positions in each wait's notices, by the id of the wait. They are not stored in the `Wait`, because a notice
-   * may be read before the journal entry that creates its wait.
+   * The stream positions of the events that notices have announced to each wait, by the id of the wait. They are not
+   * stored in the `Wait`, because a notice may be read before the journal entry that creates its wait.
    */
   readonly #announced = new Map<string, number[]>();
   /** The event that each call has taken, by the key of the call. */
@@ -102,8 +112,8 @@ export class EventMarks {
   }
 
   /**
-   * Collects the notices among the messages of an inbox record, and returns whether there were any. Notices do not
-   * count towards the run's limits.
+   * Collects the notices among the messages of an inbox record, and returns whether there were any. The caller needs
+   * that result because a record with notices must not count towards the run's `entriesMax` and `sizeMaxBytes`.
    */
   addNotices(messages: readonly Message[]): boolean {
     const notices = messages.filter((message) => message.kind === 'events');
@@ -159,8 +169,9 @@ export class EventMarks {
       .reduce((max, [, { takenAtMs }]) => Math.max(max, takenAtMs), this.forgottenMs ?? 0);
     let room = ALL_TAKEN_MAX;
     const topics = all.toReversed().map(([digest, topic]): RememberedEvents['topics'][number] => {
-      // An earlier restart may have forgotten this topic (see `forgottenMs`). `topic.taken` then lacks the events that
-      // earlier generations took. In that case, list no positions, and raise the floor to the last taken event.
+      // `isComplete` is false if an earlier restart may have forgotten this topic (see `forgottenMs`). In that case,
+      // `topic.taken` may lack the events that earlier generations took. So the result lists no positions for the
+      // topic, and instead raises its floor to the last taken event.
       const isComplete = this.forgottenMs === undefined || topic.inherited !== undefined;
       const taken = [...topic.taken].filter((position) => position > topic.floor).sort((a, b) => a - b);
       const dropped = taken.splice(0, taken.length - (isComplete ? Math.min(TAKEN_MAX, room, taken.length) : 0));

@@ -1,6 +1,7 @@
 /**
- * Finds the runs that wait for a key. Each wait is an empty record, `workflow-waits/<workflow and stream>/<key>/<job
- * id>/<wait id>`, so the cost of a lookup does not depend on other keys.
+ * A registry for finding the runs that wait for events with a given key. Each wait is stored as an empty record named
+ * `workflow-waits/<workflow and stream>/<key>/<job id>/<wait id>`. The cost of looking up one key therefore does not
+ * depend on the waits for other keys.
  */
 import type { WorkflowEventSource } from '@quorate/patterns/workflow';
 import type { RecordStore } from '../../../ports/record-store.ts';
@@ -10,8 +11,9 @@ import type { RunStore } from '../storage/run-store.ts';
 
 const PAGE_MAX = 500;
 /**
- * If `forWaits` looks up more event keys than this, it first lists up to `FEW_WAITS` of the workflow's waits on the
- * stream, whatever their keys. If that list is complete, it saves one request per key.
+ * The maximum number of event keys for which `forWaits` always sends one request per key. With more keys, it first
+ * lists the workflow's waits on the whole stream in one request. If that request finds fewer than `FEW_WAITS` waits,
+ * the list is complete, and no requests per key are needed.
  */
 const FEW_KEYS = 4;
 const FEW_WAITS = 100;
@@ -21,7 +23,7 @@ interface OwnWait extends WorkflowEventSource {
   readonly id: string;
 }
 
-/** A wait as a lookup returns it. */
+/** A registered wait, as `forWaits` lists it. */
 export interface Registration {
   /** The event key that the run waits for. Undefined if the lookup was for all keys. */
   readonly key: string | undefined;

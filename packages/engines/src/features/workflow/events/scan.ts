@@ -34,12 +34,12 @@ interface Page {
   readonly isLast: boolean;
 }
 
-/** What a scan needs of its run, during one search. */
+/** The state and methods of a run that a `Scan` uses during one search. */
 export interface ScanningRun {
   readonly origin: Origin;
   /**
-   * The last time at which a call took an event of a topic that a restart has since forgotten. Undefined if no topic
-   * has been forgotten.
+   * A restart remembers the taken events of only some topics, to limit the size of `RememberedEvents`. This is the
+   * latest time at which a call took an event of any topic that was left out. Undefined if no topic was left out.
    */
   readonly forgottenMs: number | undefined;
   /** The page read that is in flight for each topic. Calls of one topic that need the same page share the read. */
@@ -72,7 +72,11 @@ export class Scan {
     this.#isPlaced = topic.floor > 0;
   }
 
-  /** Returns whether `announced`, the number of positions in the wait's notices, has grown since the last call. */
+  /**
+   * Returns whether notices have announced more events to this scan's `waitFor` call since `hasNews()` was last called.
+   *
+   * @param announced The total number of events that have been announced to that call.
+   */
   hasNews(announced: number): boolean {
     const before = this.#announced;
     this.#announced = announced;
@@ -87,8 +91,8 @@ export class Scan {
     // The cursor is beyond the head, so a failover has lost events. New events will reuse their positions, so rewind.
     if (this.#cursor > head) this.#cursor = topic.floor = Math.min(topic.inherited?.floor ?? 0, head);
     this.reached = undefined;
-    // The scan may begin before events that earlier generations have taken. Enlarge the first page by twice their
-    // number, so that one read usually gets past them and the unmatched events between them.
+    // After a restart, events that the run took before the restart may still lie ahead of the cursor. Enlarge the first
+    // page by twice their number, so that one read usually gets past them and the unmatched events between them.
     const first = PAGE_MIN + (this.#cursor < topic.lastTaken ? 2 * (topic.inherited?.count ?? 0) : 0);
     for (let limit = first; this.#cursor < head; limit = Math.min(2 * limit, PAGE_MAX)) {
       const beyond = Math.max(this.#cursor, snapshot.header.value.trimmed);
@@ -122,8 +126,8 @@ export class Scan {
   }
 
   /**
-   * Returns up to `limit` positions of the query's key, after `beyond` and up to `head`. It also reads the events at
-   * those positions, except those that a call has already taken.
+   * Returns the positions of up to `limit` events that have the query's key, after position `beyond` and up to `head`.
+   * It also reads those events, except the ones that a call has already taken.
    */
   async #page(beyond: number, limit: number, head: number): Promise<Page> {
     const { source, key } = this.query;

@@ -27,13 +27,14 @@ import type { Wakers } from './wakers.ts';
 const WAIT = new Operation('workflow.waitFor');
 
 /**
- * If more scans than this have not reached the stream's head, `#quietTest` reads all new events once. Only the scans
- * whose keys occur in those events must then search.
+ * The threshold above which scans share one read of the stream. Each `waitFor` call has a `Scan`, which searches the
+ * stream for the call's key. If more than this many scans are behind the stream's head, `#quietTest` first reads all
+ * new events once. Only the scans whose keys occur in those events must then search.
  */
 const FEW_CALLS = 4;
 /**
- * A crash or a redrive can leave ended waits registered. The next claim unregisters at most this many of the run's
- * latest ended waits.
+ * The maximum number of ended waits that `removeLeftovers` unregisters. It chooses the run's latest ones. A crash or a
+ * redrive can leave such waits registered.
  */
 const LEFTOVERS_MAX = 100;
 
@@ -87,8 +88,9 @@ export class EventSearches {
   }
 
   /**
-   * Appends a journal entry of a `waitFor` call, by calling `write`. If the entry ends the wait, this also records how
-   * far a call that got no event has searched, and unregisters the wait after the write.
+   * Appends a journal entry of a `waitFor` call, by calling `write`. If the entry ends the wait, the wait is
+   * unregistered after the write. If the wait ends without an event, a note first records how far the call has searched
+   * the stream.
    */
   append(entry: CallEntry, write: () => Promise<void>): Promise<void> {
     if (entry.kind === 'waiting') return write();
@@ -150,8 +152,8 @@ export class EventSearches {
   }
 
   /**
-   * Registers the waits, and then returns a snapshot of the stream. Every event is either in that snapshot, or late
-   * enough that the waits get a notice for it.
+   * Registers the waits, and then returns a snapshot of the stream. An event that is not in the snapshot was committed
+   * after the registration, so the waits for its key get a notice for it.
    */
   async #subscribe(log: Log<unknown>, waits: readonly Wait[]): Promise<Snapshot> {
     const { journal } = this.#run;
@@ -185,7 +187,7 @@ export class EventSearches {
     return ({ reached, query }) => reached !== undefined && events.length === limit && !keys.has(query.key);
   }
 
-  /** Returns the reason why a scan's result cannot be trusted, which makes the run stuck, or undefined if it can. */
+  /** Checks that a scan's result can be trusted. If not, returns the reason, and the run becomes stuck. */
   async #defectOf(scan: Scan, snapshot: Snapshot): Promise<string | undefined> {
     const { journal } = this.#run;
     const { call, topic, query } = scan;
@@ -208,23 +210,24 @@ export class EventSearches {
   }
 
   /**
-   * Whether the stream has been deleted or lost since the calls of this topic read it. A stream that is created again
-   * can be recognised, because it has none of its former consumer groups and numbers its events from 1.
+   * Whether the stream has been deleted or lost since the run last searched it for this topic. A stream that is created
+   * again can be recognised, because it has none of its former consumer groups and numbers its events from 1.
    */
   async #isReplaced({ topic, query }: Scan, wait: Wait | undefined, snapshot: Snapshot): Promise<boolean> {
     if (topic.lastTaken > snapshot.state.head) return true;
     const isSameGroup = wait?.coverage?.epoch === snapshot.group(this.#options.wakers.group)?.epoch;
     if (wait?.coverage === undefined || isSameGroup || topic.examinedAtMs === undefined) return false;
-    // The check below takes a first event that is newer than `examinedAtMs` as a sign of a new stream. That holds only
-    // while the original stream would still have an examined event, so give up if retention has deleted them all.
+    // The check below concludes that the stream is new if its oldest event is newer than the last search
+    // (`examinedAtMs`). That is also true of the original stream once retention has deleted all the events that were
+    // searched, so skip the check in that case.
     if (snapshot.header.value.trimmed >= topic.examined) return false;
     const [first] = await this.#run.journal.persist(() => query.source.log.peek([{ after: 0 }]));
     return first !== undefined && first.timeMs > topic.examinedAtMs;
   }
 
   /**
-   * Records how far a scan has searched, and from where its wait gets notices. A later worker needs this in the
-   * journal, because it cannot repeat the search once retention has deleted the events.
+   * Records in the journal how far a scan has searched, and the stream position after which its wait gets notices. A
+   * later worker needs both, because it cannot repeat the search once retention has deleted the events.
    */
   #advance(scan: Scan, snapshot: Snapshot, match: Match | undefined, hasMissed: boolean): void {
     const { topic, call } = scan;
@@ -250,9 +253,11 @@ export class EventSearches {
   }
 
   /**
-   * Makes sure that a failover cannot lose a wait's registration but keep the journal note that records it. Call this
-   * once the note is stored. If the registration exists then, any failover that keeps the note keeps both. If it is
-   * missing, this registers again, writes a checkpoint, repeats the check, and has the kernel search again.
+   * Checks that a wait is still registered. Call this once the journal note that records the registration is stored. If
+   * the registration exists at that point, a failover cannot keep the note but lose the registration.
+   *
+   * If the registration is missing, this registers the wait again, writes a checkpoint and repeats the check. The
+   * kernel then searches again.
    */
   async #confirm(wait: Wait): Promise<void> {
     if (!(await this.#register(wait))) return;
@@ -271,8 +276,8 @@ export class EventSearches {
   }
 
   /**
-   * Unregisters the waits that have ended. Never rejects. If a registration is left behind, the waker removes it at the
-   * first event of its key after the run has finished.
+   * Unregisters the waits that have ended. Never rejects. A registration that is left behind stays until the run has
+   * finished. The waker then removes it when the next event with the wait's key arrives.
    */
   async #removeEnded(): Promise<void> {
     const { journal, store, jobId } = this.#run;

@@ -22,6 +22,6 @@ export class Topic {
   examinedAtMs: number | undefined;
   /** Set if the run became stuck because retention deleted events that the calls had not examined. */
   lost: SearchNote['lost'];
-  /** An operator has accepted the loss of the events up to this position, by redriving the run. */
+  /** The stream position up to which an operator has accepted the loss of events, by redriving the run. */
   accepted = 0;
 }

@@ -19,7 +19,10 @@ import { BATCH } from '../storage/records.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import { forWaits } from './registry.ts';
 
-/** How often a worker looks for new streams. It equals the interval of a companion queue on standby. */
+/**
+ * The default interval at which a worker polls for streams that other workers of its workflow have joined. It equals
+ * `STANDBY_POLL_MS` in queue/companions.ts.
+ */
 const STANDBY_POLL_MS = 5000;
 const STREAMS_MAX = 1000;
 const RETRY_MAX_MS = 5000;
@@ -34,7 +37,7 @@ export const waitGroupOf = (workflow: string): string =>
 /** The stream consumers with which one worker sends notices to the runs that are in `wf.waitFor()`. */
 export class Wakers {
   readonly group: string;
-  /** Returns when the job of a run was added. Concurrent calls share their requests. */
+  /** Returns when the job of a run was added. Concurrent calls are batched into one request. */
   readonly addedAtMs: (jobId: string) => Promise<number | undefined>;
   readonly #store: RunStore;
   readonly #options: Pick<WorkflowWorkOptions, 'ttlMs' | 'pollMs'>;
@@ -62,7 +65,7 @@ export class Wakers {
     this.addedAtMs = (jobId) => reads.add(jobId);
   }
 
-  /** Starts a consumer for each stream that other workers have joined, now or later. */
+  /** Begins polling for the streams that other workers of this workflow have joined, and starts a consumer for each. */
   standBy(): void {
     this.#lookAgain(true);
   }
@@ -73,8 +76,8 @@ export class Wakers {
   }
 
   /**
-   * Creates the workflow's group on a stream, lists the stream for other workers, and starts a consumer. Once it has
-   * resolved, the group gets all later events.
+   * Creates the workflow's consumer group on a stream, and starts a consumer. It also stores a record through which
+   * other workers find the stream. Once the call has resolved, the group gets all later events.
    */
   join(log: Log<unknown>): Promise<void> {
     return this.#joining.getOrInsertComputed(log.name, () =>
@@ -82,7 +85,10 @@ export class Wakers {
     );
   }
 
-  /** Sends the notices for all committed events, and then stops the consumers. A later wait starts one again. */
+  /**
+   * Sends the notices for all committed events, and then stops the consumers. A later `wf.waitFor()` starts a new
+   * consumer for its stream.
+   */
   async catchUp(): Promise<void> {
     await this.#discover();
     await Promise.allSettled(Array.from(this.#consumers.values(), (consumer) => consumer.stopWhenCaughtUp()));
@@ -148,15 +154,16 @@ export class Wakers {
         const { stream } = JSON.parse(new TextDecoder().decode(record.value));
         if ((await Stream.open(context, stream).source.log.load()).group(this.group) !== undefined) this.#start(stream);
         else {
-          // An operator has removed the group or the stream. If a run still waits, it searches and joins again.
+          // An operator has removed the group or the stream. Wake the runs that still wait for this stream. Each
+          // searches the stream for its event, and calls `join()` to create the group again.
           await this.#wake(stream, 'all');
           await store.request(() => records.put(key, undefined, record.revision));
         }
         this.#seen.set(key, record.revision);
       }
     } catch (error) {
-      // Warn only if a poll has just read `given`, which shows that the backend works. Otherwise the backend may be
-      // unusable, and the worker reports that itself.
+      // Warn only if a poll has just returned the records (`given`), which shows that the backend works. Otherwise the
+      // whole backend may be unusable, and the worker already reports that.
       if (given === undefined || isOutage(error) || context.shutdown.phase !== 'open') return;
       const message = `workflow ${store.workflow} cannot follow the streams that its runs wait for: ${reasonOf(error)}`;
       context.warnings.once('QUORATE_WORKFLOW', message, { error });
@@ -173,8 +180,8 @@ export class Wakers {
         owner: this.#owner,
         identity: [],
         options: { ...this.#options, from: 'latest', attemptsMax: Number.MAX_SAFE_INTEGER, retryDelayMs },
-        // A failure here is never caused by an event. Wrapping the error makes it retryable, so that it cannot stop the
-        // partition.
+        // A failure to wake runs is never the fault of an event, so it must not stop the partition. Rethrow it as a
+        // plain `Error`, which the consumer always retries.
         handle: (events) =>
           this.#wake(stream, events).catch((cause: unknown) => {
             throw new Error(`the waiting runs cannot be woken: ${reasonOf(cause)}`, { cause });
@@ -182,7 +189,8 @@ export class Wakers {
       }),
     );
     this.#consumers.set(stream, consumer as Consumer);
-    // The consumer stops if its group is removed. The next poll then looks at the stream again.
+    // The consumer stops if its group is removed. Clear the `#seen` entry then, so that the next poll makes
+    // `#discover()` check this stream again.
     (consumer as Consumer).stopping.addEventListener('abort', () => this.#seen.delete(this.#keyOf(stream)));
   }
 

@@ -39,7 +39,7 @@ import { SHORT_WAIT_MS, suspend, waitsBegunBy } from './suspension.ts';
  * run's next claim starts the attempt without waiting for this time.
  */
 const LEFT_MS = 86_400_000;
-/** A replay lets other work run after this many outcomes. */
+/** After this many deliveries of outcomes to the function, the activation yields so that other work can run. */
 const DELIVERIES_PER_SLICE = 200;
 
 /** What the activations of one worker share. */
@@ -82,7 +82,10 @@ export class Activation implements ExecutingRun {
    */
   #seenBefore: number = Number.POSITIVE_INFINITY;
   #deliveries = 0;
-  /** Set once the function has seen the journal that earlier claims have written. */
+  /**
+   * Set once the function has received the outcomes that were already in the journal when this claim began. Until then,
+   * the function is being replayed, so the loop does not save its progress.
+   */
   #hasCaughtUp = false;
   #gate: StepGate | undefined;
   #output: OutputWriter | undefined;
@@ -167,8 +170,8 @@ export class Activation implements ExecutingRun {
         const release = await earlyRelease(this);
         if (release !== undefined) return release;
       }
-      // A step that was running during a crash may have left chunks in the run's output. Load the output, so that its
-      // writer knows about them.
+      // A step that was running during a crash may have left chunks in the run's output. Load the output, so that the
+      // `OutputWriter` knows which steps have emitted chunks.
       if (this.#claim.job.crashes > 0) await this.output.load();
       this.host.onDefect = this.#wake;
       this.progress.onChange = () => this.#saveProgress();
@@ -207,9 +210,9 @@ export class Activation implements ExecutingRun {
     this.work.trackWrite(written);
     if (entry.kind === 'abandoned' && this.host.taskOf(entry.call)?.limits)
       this.work.track(this.gate.abandon(entry.call));
-    // An `abandoned` entry without `tookMs` means that the step was abandoned between two attempts. The run's output
-    // may still have chunks that the step emitted under an earlier claim. So in that case, create the output writer
-    // even if this claim has not used it.
+    // `confirm` tells the output writer how a step has ended. Usually that matters only if this claim has a writer. The
+    // exception is a step that was abandoned between two attempts, whose `abandoned` entry has no `tookMs`. Such a step
+    // may have emitted chunks under an earlier claim, so the writer is created if necessary.
     if ('call' in entry && entry.call.type === 'step')
       this.outputIf(entry.kind === 'abandoned' && entry.tookMs === undefined)?.confirm(entry, written);
     return written;
@@ -356,9 +359,9 @@ export class Activation implements ExecutingRun {
   }
 
   /**
-   * Executes the kernel's effects when no other work is in flight. If they only begin sleeps and receives, the run can
-   * usually be suspended immediately. Their journal entries are then stored by the request that releases the job, which
-   * saves a write.
+   * Executes the kernel's effects. Call it only when no other work is in flight. If the effects only begin sleeps and
+   * receives, the run can usually be suspended immediately. In that case, the request that releases the job also stores
+   * the journal entries of those calls, which saves a write.
    */
   #beginWaits(effects: readonly Effect[]): Next {
     const { journal, kernel } = this;

@@ -20,8 +20,8 @@ const STUCK = new Operation('workflow.stuck');
 
 const ERROR_MAX_LENGTH = 2000;
 /**
- * The most attempts of a run whose codec, schema or `around` hook throws. With delays of up to five minutes, they span
- * about an hour.
+ * The maximum number of attempts of a run whose codec, schema or `around` hook throws. With delays of up to five
+ * minutes, the attempts span about an hour.
  */
 const CALLBACK_ATTEMPTS_MAX = 20;
 const CALLBACK_DELAY_MAX_MS = 300_000;
@@ -66,7 +66,8 @@ export function stuckOutcome(
 
 /**
  * Returns the outcome that releases a run for a later retry, after the backend has temporarily refused a write to the
- * run's parent or child. The delay grows with the time already waited, because each retry adds a note to the journal.
+ * run's parent or child. Each retry adds a note to the journal. To keep these notes few, the delay grows with the time
+ * that the run has already waited.
  */
 export function postponedOutcome(
   { definition: { context, name }, id, journal }: Run & { readonly journal: Journal },
@@ -81,7 +82,7 @@ export function postponedOutcome(
 
 /**
  * Returns the outcome that retries a run whose codec, schema or `around` hook has thrown. After `CALLBACK_ATTEMPTS_MAX`
- * failures the run becomes stuck instead, so that an operator sees it.
+ * failures, the outcome makes the run stuck instead, so that a lasting error does not go unnoticed.
  */
 export function callbackOutcome(run: Run, { attempt, crashes }: ClaimedQueueJob, error: unknown): QueueOutcome {
   const { context, name } = run.definition;
@@ -94,8 +95,8 @@ export function callbackOutcome(run: Run, { attempt, crashes }: ClaimedQueueJob,
 }
 
 /**
- * Warns of a call that the function never awaited, and of a rejection that it never handled. Call this only once the
- * function has ended, because until then it could still do either.
+ * Warns of a call that the workflow function never awaited, and of a rejection that it never handled. Call this only
+ * after the function has ended. Until then, the function could still await the call or handle the rejection.
  */
 export function warnOfLeftovers({ definition: { context, name }, id }: Run, host: FunctionHost): void {
   const run = `run ${id} of workflow ${name}`;

@@ -25,8 +25,8 @@ export function errorOutcome(
   if (error instanceof Orphaned) return orphanOutcome(run);
   if (error instanceof OrphanInTheWay) return { kind: 'release', delayMs: pollMs, yieldsSlot: true };
   if (error instanceof Terminated) return { kind: 'fail', error: 'terminate() has not finished: call it again' };
-  // The error of a cancelled job has the code `refused`, like that of an oversized write. Handle it first, or
-  // `isLasting` below would make the run stuck.
+  // Check for a cancelled job before calling `isLasting`. The error of a cancelled job has the code `refused`, so
+  // `isLasting` would mistake it for an oversized write, and the run would get stuck.
   if (claim.interruption === 'cancelled') return RELEASE;
   if (error instanceof Postponed) return postponedOutcome(run, error);
   if (isCallbackFailure(error)) return { ...callbackOutcome(run, claim.job, error), follows: run.journal?.follows };

@@ -34,8 +34,9 @@ export async function endRun(
     return restartOutcome(run, host, host.restart.input);
   }
   const finished = { outcome: await checkedResult(definition, data.version, returned), isCancelled };
-  // `next` is set if unreceived `startWith` signals begin a new run with this id. `journal.finish()` is skipped then,
-  // because it may close the inbox. It may also read more `startWith` signals, so check again after it.
+  // `next` is set if unreceived `startWith` signals begin a new run with this id. In that case, skip
+  // `journal.finish()`, which may close the inbox. `journal.finish()` may also read more `startWith` signals, so
+  // `handoverOutcome()` is called again after it.
   let next = await handoverOutcome(run, host, finished);
   const follows = next === undefined ? await journal.finish() : undefined;
   next ??= await handoverOutcome(run, host, finished);
@@ -68,14 +69,17 @@ function signalsToPassOn({ data, journal: { messages } }: Run, host: FunctionHos
   const late = left.filter((position) => signalAt(position)!.isLate);
   const unread = new Set(messages.unread.positions);
   const received = [...messages.signals].filter(([position]) => !unread.has(position)).map(([, signal]) => signal);
-  // `late` has the signals that were sent after the function had ended. They always go to the next run. The others in
-  // `left` go there only if this run was not cancelled and has received a `startWith` signal. Without the second
-  // condition, a function that never receives such signals would start new runs forever.
+  // `late` has the signals that were sent after the function had ended. They always go to the next run. The other
+  // signals in `left` go there only if this run was not cancelled, and has received a `startWith` signal. Without the
+  // second condition, a function that never receives such signals would start new runs forever.
   if (finished.isCancelled || messages.cancellation !== undefined || !hasReceivedStart(data, received)) return late;
   return finished.outcome.kind === 'done' || late.length > 0 ? left : [];
 }
 
-/** Returns the release that replaces a run with the next one, or undefined if the run simply finishes. */
+/**
+ * Returns the `release` outcome that makes the run's job continue as a new run with the same id. Returns undefined if
+ * no new run begins.
+ */
 async function handoverOutcome(run: Run, host: FunctionHost, finished: Finished): Promise<QueueOutcome | undefined> {
   const carried = new Set(signalsToPassOn(run, host, finished));
   if (carried.size === 0) return undefined;

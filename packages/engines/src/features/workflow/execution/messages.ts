@@ -44,10 +44,11 @@ export class Messages {
   /** The fingerprints of the signals that expect a reply, by their `replyTo`. */
   readonly fingerprints: Map<string, string> = new Map();
   /**
-   * The number and size of this generation's signals. A restart reduces the store's counters for the inbox accordingly.
+   * The number and total size of this generation's signals. A restart subtracts them from the store's counters for the
+   * inbox, except for the signals that it passes to the next generation.
    */
   readonly totals = { count: 0, sizeBytes: 0 };
-  /** The copies of signals that each attempt to restart has made, by the id of that attempt. */
+  /** The signals that have been posted again for the next generation, by the id of the restart attempt. */
   readonly copies: Map<string, Copies> = new Map();
   cancellation: Cancellation | undefined;
   /** How many cancellation messages have been read, including those that a restart has posted again. */
@@ -110,8 +111,8 @@ export class Messages {
       isObsolete(data, message, position) ||
       isLost(message) ||
       (message.kind === 'result' && (message.epoch ?? 0) !== epochOf(message.call));
-    // Repeats are filtered here. The kernel never sees the id of a signal that its schema has rejected, so it could not
-    // recognise a repeat of that signal.
+    // Filter repeated signals here, although the kernel also detects repeats by id. A signal that fails validation
+    // reaches the kernel without its id, so the kernel could not recognise a repeat of that signal.
     const isRepeat = message.kind === 'signal' && this.unread.has(message);
     if (message.kind === 'signal' && !isIgnored && !isRepeat) {
       this.signals.set(position, { ...message, value: undefined, start: message.start && { input: undefined } });

@@ -57,7 +57,7 @@ export class PendingWork {
     this.writes++;
     const reservation = await this.#run.journal.reserve();
     const { end } = reservation;
-    // Each reservation is ended exactly once, so `writes` needs no guard against a second call.
+    // `end` is called exactly once for each reservation, so it can decrement `writes` unconditionally.
     reservation.end = () => {
       end();
       this.writes--;

@@ -1,6 +1,6 @@
 /**
- * Holds the latest value of `wf.progress()`. It is not in the journal, and is stored when the claim is renewed or ends.
- * A replay reports all earlier values again, so nothing is stored until the replay has caught up.
+ * Holds the latest value of `wf.progress()`. The value is not part of the journal. It is stored when the run's claim is
+ * renewed or ends. A replay reports all earlier values again, so nothing is stored until the replay has caught up.
  */
 import { storedCopy } from '../../../runtime/values/format.ts';
 import type { Values } from '../../../runtime/values/values.ts';
@@ -25,8 +25,9 @@ export class RunProgress {
   }
 
   /**
-   * Drops the value that has not been stored yet. Call this when the function gets the outcome of a step that has
-   * reported progress, because the step's value is newer than any that the function reported before.
+   * Drops the value that has not been stored yet. Call this when the workflow function gets the outcome of a step that
+   * has reported progress. A replay repeats the function's earlier reports, but not the step's. Storing one of them
+   * would overwrite the step's newer value.
    */
   discard(): void {
     this.#pending = undefined;

@@ -1,6 +1,6 @@
 /**
- * Ends a generation of a run. One release of its job changes the payload and drops the old records atomically. Every
- * write before that release is safe to repeat after a crash.
+ * Ends a generation of a run. The worker settles the run's job with a `release`, which atomically replaces the payload
+ * and deletes the generation's journal and inbox records. Every earlier write is safe to repeat after a crash.
  */
 import type { QueueOutcome } from '../../../ports/queue-store.ts';
 import { randomId } from '../../../runtime/random-id.ts';
@@ -59,14 +59,15 @@ export async function restartOutcome(run: Run, host: FunctionHost, input: unknow
 }
 
 /**
- * The data from which the next generation's payload is built. `first` is the first signal that is copied to that
- * generation. Despite its type, it is undefined if there is none.
+ * The data from which the next generation's payload is built. The field `first` is the first signal that is copied to
+ * that generation. If no signal is copied, `first` is undefined, although its type does not say so.
  */
 type Ending = Omit<Succession, 'code' | 'replacing'>;
 
 /**
- * Ends a generation of a run, and returns the release that begins the next one. First it replies `unanswered` to the
- * requests that are left without a reply, and posts the `carried` signals and `cancellation` again.
+ * Ends a generation of a run, and returns the `release` outcome that begins the next generation. Before that, it sends
+ * the reply `unanswered` to each request that is not in `carried` and has no reply. It also posts the `carried` signals
+ * and `cancellation` to the inbox again.
  *
  * @param carried The inbox positions of the signals to copy to the next generation, in the order of delivery.
  */
@@ -87,8 +88,9 @@ export async function endGeneration(
   const unanswered = ended.flatMap(({ replyTo }) =>
     replyTo === undefined || host.replied.has(replyTo) ? [] : replyTo,
   );
-  // A reply cannot be changed, and the store accepts it even from a worker that has lost its claim. So a checkpoint
-  // first confirms that this worker still has the claim, and that its journal and inbox are the stored ones.
+  // A reply cannot be changed, and the store accepts it even from a worker that has lost its claim. So write a
+  // checkpoint first. It succeeds only if this worker still has the claim, and no failover has lost any journal or
+  // inbox record that this worker has read.
   if (unanswered.length > 0) await journal.checkpoint();
   await Promise.all(unanswered.map((replyTo) => journal.reply(replyTo, { kind: 'unanswered' })));
   const copies = (await signalsAt(run, carried)).map((signal) => copyFor(restartId, signal));

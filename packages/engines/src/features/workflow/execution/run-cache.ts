@@ -5,9 +5,15 @@ import type { Journal } from './journal/journal.ts';
 
 const RUNS_MAX = 1000;
 const SIZE_MAX_BYTES = 64 * 2 ** 20;
-/** The estimated memory for each journal entry or message, on top of its JSON. It covers a call that has not ended. */
+/**
+ * The estimated memory for each journal entry or message, in addition to its JSON. The estimate includes the state of a
+ * call that has not ended.
+ */
 const ENTRY_BYTES = 500;
-/** Estimates heap usage from the size of JSON. Parsed values are larger, and the function has copies of its own. */
+/**
+ * The estimated ratio of a run's heap usage to the size of its JSON. Parsed values are larger than their JSON, and the
+ * workflow function holds its own copies of them.
+ */
 const HEAP_FACTOR = 3;
 
 export interface SuspendedRun {

@@ -15,8 +15,9 @@ import type { RunCache, SuspendedRun } from './run-cache.ts';
 const CHILD_CHECK_MS = 86_400_000;
 
 /**
- * A run is not suspended immediately for a new sleep or timeout that ends within this time. It keeps its claim while it
- * writes the call's journal entry, because the wait may be over when that write finishes.
+ * The longest new sleep or timeout for which a worker does not suspend the run immediately. For such a short wait, the
+ * worker keeps the claim while it writes the call's journal entry, because the wait may be over when that write
+ * finishes.
  */
 export const SHORT_WAIT_MS = 100;
 
@@ -54,8 +55,8 @@ export async function suspend({ definition, store, jobId }: ClaimedRun, suspensi
   journal.lostSenders.needsCheck = false;
   await children.reconcile((call) => host.kernel.isOpen(call), all);
   const follows = unsent === undefined ? await journal.suspend() : { journal: unsent.position };
-  // Caching is safe even if `unsent` is never stored. The next claim then finds that the stored journal differs from
-  // the cached one, and replays the run.
+  // It is safe to cache the paused function even if the journal write `unsent` is never stored. In that case, the
+  // worker finds at the next claim that the stored journal differs from the cached one, and replays the run.
   if (definition.context.sandbox?.repeats !== true) cache.add(jobId, { data, host, journal });
   const leftMs = Math.max(0, Math.ceil(untilMs - definition.context.serverClock.now()));
   const delayMs = clampDuration(Math.min(leftMs, host.kernel.hasChildren ? CHILD_CHECK_MS : Infinity));
@@ -63,8 +64,9 @@ export async function suspend({ definition, store, jobId }: ClaimedRun, suspensi
 }
 
 /**
- * Returns the handler for a defect of a suspended function. It removes the function from the cache, and makes the run
- * stuck. A suspended function can act only if it has awaited something other than a call, such as a timer.
+ * Returns the handler for a defect that occurs while a workflow function is suspended. The handler removes the function
+ * from the cache, and makes the run stuck. Such a defect is possible only if the function has awaited something other
+ * than a `wf` call, such as a timer, and so continues to run during the suspension.
  */
 function defectReporter(
   run: Pick<ClaimedRun, 'definition' | 'store'>,

@@ -25,7 +25,7 @@ import { RunCache } from './run-cache.ts';
 import { StepLines } from './steps/step-lines.ts';
 
 const KEEP_MS = 30 * 86_400_000;
-/** The delay with which a worker releases a run whose format is newer than this release of Quorate can read. */
+/** How long a worker postpones a run whose storage format is too new for this version of Quorate. */
 const NEWER_FORMAT_DELAY_MS = 30_000;
 
 export function startWorker(
@@ -71,7 +71,8 @@ function runWorker(
   };
 
   const backfills = context.state(Backfills);
-  // Adds older runs to the index that `find()` uses. If this fails, the first query does it.
+  // In the background, add any older runs that are missing from the index that `find()` uses. A failure is ignored,
+  // because queries call `ensure` too.
   backfills.ensure(store).catch(() => {});
 
   const putOff = ({ id, format }: RunData): QueueOutcome => {
@@ -93,9 +94,9 @@ function runWorker(
     const outcome = await runClaim(definition, claim, data.id, () => new Activation(state, claim, data).run(run));
     if (outcome?.kind !== 'complete') return outcome;
     if (data.deadline !== undefined) await store.timers.remove(claim.job);
-    // Callers of `result()` are notified when a job completes. The notification can include the result if a digest of
-    // the job's payload identifies the run. That requires a unique payload, so runs without a random `token` get no
-    // digest.
+    // Callers of `result()` are notified when a job completes. With a `payloadDigest`, the notification can include the
+    // result, because the digest tells those callers which run has completed. That works only if the job's payload is
+    // unique, so a run without a random `token` gets no digest.
     const isAnnounced = outcome.isAbandoned !== true && data.token !== undefined;
     return isAnnounced ? { ...outcome, payloadDigest: payloadDigestOf(claim.job.data) } : outcome;
   };

@@ -17,9 +17,9 @@ import { termsOf } from './terms.ts';
 
 const PAGE = 1000;
 /**
- * The job states, in the order in which their runs are added to the index. An unclaimed run can only move to a later
- * state in this list, so it cannot be missed. A claimed run can move to an earlier one, so its worker indexes it with
- * `addClaimed`.
+ * The job states, in the order in which `#fill` lists and indexes their runs. An unclaimed run can only move to a later
+ * state in this list, so `#fill` cannot miss it. A claimed run can move to a state that `#fill` has already listed. The
+ * run's worker therefore indexes that run with `addClaimed`.
  */
 const STATES: readonly QueueJobState[] = ['dead', 'delayed', 'waiting', 'running', 'completed', 'cancelled'];
 
@@ -51,7 +51,7 @@ export class Backfills {
     );
   }
 
-  /** Like `ensure` for several workflows. It reads the records that mark their indexes as complete in one batch. */
+  /** Like `ensure`, for several workflows. It uses one batched read to find out whose indexes are already complete. */
   async ensureEach(stores: readonly RunStore[], timeoutMs: number | undefined): Promise<void> {
     const { env, backend } = this.#context;
     const unknown = stores.filter(({ workflow }) => !this.#complete.has(workflow));

@@ -57,7 +57,8 @@ export async function deleteRuns(store: RunStore, jobs: readonly StoredQueueJob[
     if (ids.length === 0) continue;
     changed += await store.send(async () => {
       if ((await store.call(() => port.delete(queue, ids, state, store.seen?.condition))) === ids.length) return 0;
-      // Some runs were not deleted: they were already gone, have been redriven, or were locked. Find out which.
+      // The store has skipped some runs. Each of them was already gone, has been redriven, no longer meets the
+      // condition of `store.seen`, or was locked. Read the runs again to tell these cases apart.
       const left = await store.jobs(ids);
       const seen = [...left.values()].filter((job) => store.isSeen(job));
       for (const job of seen) checkFinished(store, job);

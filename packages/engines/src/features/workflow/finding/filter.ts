@@ -1,4 +1,4 @@
-/** What the application asks for when it finds runs, and its translation into the terms of the index. */
+/** The filters and options for finding runs, and their conversion to queries on the index of runs. */
 import type { JobPhase } from '../../../ports/job-index.ts';
 import type { FinishRange, QueueJobState } from '../../../ports/queue-store.ts';
 import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
@@ -40,7 +40,10 @@ export interface WorkflowFindOptions extends WorkflowRunFilter {
   readonly limit?: number | undefined;
   /** The `next` or `previous` of another page with the same filter and order. */
   readonly cursor?: string | undefined;
-  /** If a run's input or result is larger than this, the run is returned without both, and has `isAbridged` set. */
+  /**
+   * The size limit for a run's input and for its result. If either is larger, both are omitted, and the run has
+   * `isAbridged` set.
+   */
   readonly valueMaxBytes?: number | undefined;
 }
 
@@ -60,14 +63,17 @@ export interface WorkflowRunPage<I = unknown, R = unknown> {
   readonly previous?: string;
 }
 
-/** A filter as the index understands it. */
+/** A `WorkflowRunFilter` and a sort order, converted to a query on the index of runs. */
 export interface RunQuery {
   readonly terms: readonly string[];
   readonly phase?: JobPhase | undefined;
   /** If set, only runs whose job has this state match. It is set only if `phase` is `open`. */
   readonly state?: QueueJobState | undefined;
   readonly idPrefix?: string | undefined;
-  /** Exclusive bounds on a run's position in the index, which begins with its start time. See `JobIndexRange`. */
+  /**
+   * Exclusive bounds on a run's sort key (`JobIndexEntry.position`), which begins with the run's start time. See
+   * `JobIndexRange`.
+   */
   readonly after?: string | undefined;
   readonly before?: string | undefined;
   /**
@@ -99,7 +105,7 @@ export function inState(query: RunQuery, state: WorkflowRunState): RunQuery {
   return { ...query, phase, state: phase === 'open' ? JOB_STATES[state] : undefined };
 }
 
-/** A run's position in the index starts with a time, written with this many hexadecimal digits. */
+/** A run's sort key in the index starts with a time, written with this many hexadecimal digits. */
 export const TIME_DIGITS = 14;
 export const timeDigits = (ms: number): string => ms.toString(16).padStart(TIME_DIGITS, '0');
 
@@ -138,7 +144,7 @@ export function orderedQueryOf(options: WorkflowFindOptions): RunQuery {
 export const isUnfiltered = ({ terms, phase, idPrefix, after, before, finished }: RunQuery): boolean =>
   terms.length === 0 && (phase ?? idPrefix ?? after ?? before ?? finished) === undefined;
 
-/** Returns the query for the runs that follow a position in the query's order. */
+/** Narrows `query` to the runs that come after the sort key `position`, in the query's order. */
 export function beyond(query: RunQuery, position: string): RunQuery {
   if (query.isByFinish) return { ...query, lastFinish: position };
   const { after = position, before = position } = query;

@@ -9,13 +9,17 @@ import { type RunQuery, TIME_DIGITS, timeDigits } from './filter.ts';
 
 const GROWTH = 4;
 
-/** Returns the sort key of a finished run: its finish time, and then its position in the index to break ties. */
+/**
+ * Returns the sort key of a finished run. It begins with the finish time. Ties are broken by `JobIndexEntry.position`,
+ * a string that sorts jobs in the order in which they were added.
+ */
 export const finishPositionOf = ({ finishedAtMs, index }: StoredQueueJob): string =>
   timeDigits(finishedAtMs!) + index!.position;
 
 /**
- * Whether `position`, from `finishPositionOf()`, comes after `lastFinish` in the query's order. Always true if
- * `lastFinish` is not set.
+ * Whether a run comes after the query's `lastFinish`, in the query's order. Always true if `lastFinish` is not set.
+ *
+ * @param position The run's sort key, from `finishPositionOf()`.
  */
 export const follows = ({ lastFinish, isReversed }: RunQuery, position: string): boolean =>
   lastFinish === undefined || (isReversed ? position < lastFinish : position > lastFinish);

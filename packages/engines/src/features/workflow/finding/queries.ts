@@ -1,4 +1,4 @@
-/** Lists, counts and visits the runs that match a query. */
+/** Lists, counts and changes the runs that match a query. */
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import { JOB_STATES, type WorkflowRunState } from '../run-info.ts';
@@ -73,11 +73,12 @@ const countsOf = async (count: (state: WorkflowRunState) => number | Promise<num
   Object.fromEntries(await Promise.all(RUN_STATES.map(async (state) => [state, await count(state)])));
 
 /**
- * Counts all runs of a workflow by state. `jobs` has the number of jobs in each job state. Failed, cancelled and
- * terminated runs share the job state `cancelled`, so they are counted in the index, up to `limit`.
+ * Counts all runs of a workflow by state. Failed, cancelled and terminated runs share the job state `cancelled`, so
+ * they are counted in the index, up to `limit`.
  *
- * @param send The method of `store` that sends the requests. `call` goes through a concurrency limiter, which keeps
- * requests from being batched. A caller that limits its own concurrency passes `request` instead.
+ * @param jobs The number of jobs in each job state.
+ * @param send The name of the `store` method that sends the requests. `store.call` goes through a concurrency limiter,
+ * which keeps requests from being batched. A caller that limits its own concurrency passes `'request'` instead.
  */
 export async function countAll(
   store: RunStore,
@@ -107,7 +108,7 @@ export async function countRuns(store: RunStore, query: RunQuery, limit: number)
     }
     return { counts, total };
   };
-  // Most filters select few runs, and one pass counts them all.
+  // Most filters select fewer than `limit` runs. One search then counts the runs of all states.
   const { counts, total } = await count(query);
   if (total < limit) return counts;
   if (query.phase !== undefined) return countsOf((state) => Math.min(limit, counts[state]));
@@ -117,8 +118,9 @@ export async function countRuns(store: RunStore, query: RunQuery, limit: number)
 }
 
 /**
- * Yields the jobs with the ids in `left`, in groups, and empties `left`. The ids come from an earlier search with the
- * same query. Jobs that have since left the query's `phase`, or no longer pass `store.isSeen`, are skipped.
+ * Yields the jobs with the ids in `left`, in groups, and empties `left`. The ids are those of the runs that an operator
+ * was shown for the same query. A job is skipped if it has since left the query's `phase`, or no longer meets the
+ * condition in `store.seen`.
  */
 async function* seenGroups(
   store: RunStore,
@@ -157,8 +159,9 @@ export const runIdOf = (job: StoredQueueJob): string => (JSON.parse(job.data) as
  * Calls `change` for each matching run, and returns how many calls returned true. Runs with the same key are changed
  * one after another, in the query's order. Other runs are changed concurrently.
  *
- * If the query lists the newest first, a run that has never been claimed and has an older run of its key in the same
- * group is also changed concurrently.
+ * There is one exception if the query lists the newest runs first, as `cancelRuns` does. A run is changed immediately
+ * if it has never been claimed and an older run with its key is in the same group from `groupsOf`. Such a run is in
+ * line behind the older run, so cancelling it lets no other run start.
  */
 export async function changeAll(
   store: RunStore,

@@ -1,8 +1,10 @@
 /**
- * Finds the jobs that meet several conditions, although the index has a separate list for each condition.
+ * Finds the jobs that meet several conditions, although the index has a separate list for each condition. A list holds
+ * the sort keys of its jobs, which are the strings in `JobIndexEntry.position`.
  *
- * Every match is in every condition's list, so any one list will do. Each round reads a page of each list, and checks
- * the jobs of the page that gets farthest in the sort order. So the most selective condition determines the cost.
+ * A matching job is in the list of every condition, so scanning any one list finds all matches. Each iteration reads a
+ * page of each list, and checks only the jobs of the page that reaches farthest in the sort order. So the most
+ * selective condition determines the cost.
  */
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { isInRange } from '../../queue/management/finish-range.ts';
@@ -18,16 +20,19 @@ const PAGE_MAX = 1000;
  */
 const UNORDERED_MAX = 10_000;
 /**
- * The limit for sorting other lists of runs in memory, such as all runs with an id prefix. It is higher than
- * `UNORDERED_MAX`, because such runs are often all old. A scan from the newest run would reach them only after reading
- * many others.
+ * The most runs that a search sorts in memory for an id prefix, for a range of finish times, or to order the results by
+ * finish time. It is higher than `UNORDERED_MAX`, because the runs that match these conditions are often all old.
+ * Beyond this limit, a search falls back to scanning from the newest run, and reads many other runs first.
  */
 const SORTED_MAX = 120_000;
 const SORTED_PAGE = 200;
 const GROWTH = 4;
 const ID_LENGTH = 24;
 
-/** A page of index positions, in the order of the query. If `isComplete` is false, more follow the last one. */
+/**
+ * A page of jobs that may match a query, in the query's order. `positions` has their sort keys
+ * (`JobIndexEntry.position`). If `isComplete` is false, more jobs may follow this page.
+ */
 interface Candidates {
   readonly positions: readonly string[];
   readonly isComplete: boolean;
@@ -57,16 +62,16 @@ function readOrdered(store: RunStore, query: RunQuery, limit: number): Promise<C
 }
 
 /**
- * Returns one sorted list of index positions for each of the query's conditions `idPrefix`, `finished` and `state`. The
- * store cannot sort these lists, so each is read whole. A list is left out if it has `size` jobs or more, or reaches
- * the limit for sorting in memory.
+ * Returns a sorted list of the matching jobs' sort keys for each of the query's conditions `idPrefix`, `finished` and
+ * `state`. The store cannot return these jobs in order, so this function reads each list whole and sorts it in memory.
+ * It leaves out a list that has `size` jobs or more, or that reaches `SORTED_MAX` (`UNORDERED_MAX` for `state`).
  */
 async function readUnordered(store: RunStore, query: RunQuery, size: number): Promise<(readonly string[])[]> {
   const { port, queue } = store;
   const { idPrefix, state, finished, isReversed } = query;
   const whole = async (max: number, read: (limit: number) => Promise<readonly string[]>): Promise<string[][]> => {
-    // `search` multiplies `size` by `GROWTH` between calls. At this size, an earlier call has already read `max` jobs
-    // and found the list too long, so do not read it again.
+    // `search` multiplies `size` by `GROWTH` between calls. Once `size` reaches `max * GROWTH`, the previous call has
+    // already read `max` jobs and found the list too long. Do not read it again.
     if (size >= max * GROWTH) return [];
     const limit = Math.min(size, max);
     const all = await read(limit);
@@ -110,7 +115,7 @@ function better(a: Candidates, b: Candidates, isReversed: boolean): Candidates {
   return a.positions.at(-1)! < b.positions.at(-1)! === isReversed ? a : b;
 }
 
-/** Reads the jobs at some positions of the index, in that order, and returns those that match. */
+/** Reads the jobs with the sort keys `positions`, in that order, and returns those that match `query`. */
 async function matchesAt(
   store: RunStore,
   query: RunQuery,
@@ -120,14 +125,15 @@ async function matchesAt(
   if (positions.length === 0) return [];
   const ids = positions.map((position) => position.slice(-ID_LENGTH));
   const found = await store.call(() => store.port.get(store.queue, ids, valueMaxBytes));
-  // Look up by position, not by id. A job with the same id but another position has replaced a deleted run.
+  // Look up by sort key, not by id. If a job has the same id but another sort key, the listed run was deleted and a new
+  // run has reused its id.
   const byPosition = new Map(found.map((job) => [job.index?.position, job]));
   return positions.flatMap((position) => byPosition.get(position) ?? []).filter((job) => matches(query, job));
 }
 
 /**
- * Returns the index positions of the jobs that meet the query's most selective condition, not counting `finished`.
- * Returns undefined if every condition has too many jobs to read within `limit`.
+ * Returns the sort keys of the jobs that meet the query's most selective condition. The condition `finished` is
+ * ignored. Returns undefined if every condition has too many jobs to read within `limit`.
  */
 async function shortestList(store: RunStore, query: RunQuery, limit: number): Promise<readonly string[] | undefined> {
   const [ordered, unordered] = await Promise.all([
@@ -139,8 +145,8 @@ async function shortestList(store: RunStore, query: RunQuery, limit: number): Pr
 }
 
 /**
- * Yields the matching jobs at `positions`, sorted by finish time. It reads them once to sort them, and then again page
- * by page, so that few are in memory at a time.
+ * Yields the matching jobs among those with the sort keys `positions`, in order of finish time. It reads the jobs once
+ * to sort them, and then again page by page, so that few are in memory at a time.
  */
 async function* sortedByFinish(
   store: RunStore,
@@ -168,9 +174,11 @@ async function* sortedByFinish(
 }
 
 /**
- * Yields the matching jobs, sorted by finish time. It scans the finished jobs in that order and filters them. As the
- * scan gets longer, it checks whether one condition of the query, such as a tag, selects fewer than `GROWTH` times the
- * jobs scanned so far. If so, it reads and sorts that condition's jobs instead.
+ * Yields the matching jobs, sorted by finish time. It scans the finished jobs in that order and filters them.
+ *
+ * The scan is slow if few jobs match. So from time to time, the function looks for a selective condition in the query,
+ * such as a rare tag. A condition qualifies if the number of its jobs is less than `GROWTH` times the number scanned so
+ * far. If one does, the function ends the scan, and reads and sorts that condition's jobs instead.
  */
 async function* searchByFinish(
   store: RunStore,

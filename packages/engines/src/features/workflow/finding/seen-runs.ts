@@ -1,4 +1,4 @@
-/** Limits a bulk change to the runs that an operator was shown, for example before confirming it. */
+/** Limits a bulk change to the runs that an operator was shown, for example in a confirmation prompt. */
 import type { Context } from '../../../runtime/context.ts';
 import { REQUEST_TIMEOUT_MS } from '../../../runtime/intercept.ts';
 import { PAGE_MAX } from '../../queue/management/bulk.ts';
@@ -17,8 +17,8 @@ export class SeenRuns extends WorkflowRuns {
   }
 
   /**
-   * Yields pages of the job ids of the runs that both `seen` and `filter` select, newest first. If `filter` has no
-   * state, it covers only unfinished runs, and the stuck ones come last.
+   * Yields the job ids of the runs that both `seen` and `filter` select, in pages and newest first. If `filter` has no
+   * state, only unfinished runs are included, and the stuck runs come after the others.
    */
   async *ids(filter: WorkflowRunFilter): AsyncGenerator<readonly string[], void> {
     const { store } = this;

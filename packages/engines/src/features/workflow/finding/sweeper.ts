@@ -1,6 +1,7 @@
 /**
- * Applies retention to a workflow some of whose runs are children of other runs. The store would delete them by age
- * alone. But a redrive of a parent continues its children, so a child must be kept while its parent may need it.
+ * Deletes the expired runs of a workflow if some of its runs are children, which a parent run has started. The store's
+ * own retention considers only a run's age. That is unsafe for a child, because a redrive of the parent continues the
+ * child. So this sweeper keeps a child while its parent may need it.
  */
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import type { Sweeper } from '../../queue/options.ts';
@@ -37,8 +38,9 @@ export class RunSweeper implements Sweeper {
 
   async sweep(keepMs: number): Promise<void> {
     const { clock } = this.#store.context.env;
-    // While `isActive` is false, the store deletes runs by age alone, which is unsafe for child runs. This workflow had
-    // no child runs at `#childlessAt`, so none can expire until `keepMs` later. Stay inactive for half that time.
+    // While `isActive` is false, the store deletes runs by age alone, which is safe only until a child run expires.
+    // This workflow had no child runs at the time `#childlessAt`, so no child can expire before
+    // `#childlessAt + keepMs`. The sweeper becomes active again halfway to that time.
     this.isActive = clock.monotonic() >= this.#childlessAt + keepMs / 2;
     if (clock.monotonic() < this.dueAt) return;
     try {
@@ -51,7 +53,10 @@ export class RunSweeper implements Sweeper {
     this.#pass = undefined;
   }
 
-  /** Makes one pass that deletes the expired runs. It yields after each group, so that `sweep` works in small steps. */
+  /**
+   * Makes one pass that deletes the expired runs. It yields after each batch of runs, so that one call of `sweep()`
+   * does little work.
+   */
   async *#deleteOld(keepMs: number): AsyncGenerator<void> {
     const store = this.#store;
     const { context, port, queue } = store;

@@ -14,7 +14,7 @@ export interface OutputSource {
   readonly isReset?: true | undefined;
 }
 
-/** Consecutive chunks of one source. Each is packed by `Values`. */
+/** Consecutive chunks from one attempt of a step. Each chunk has been encoded with `Values.pack()`. */
 export interface OutputPart extends OutputSource {
   /** The number of chunks that the source has emitted before these. */
   readonly index: number;
@@ -45,8 +45,8 @@ export interface OutputRecord {
   /** The total size of the records before it. */
   readonly bytesBefore: number;
   /**
-   * The unfinished steps that have chunks in earlier records but none in this one, each with the latest attempt that
-   * emitted chunks.
+   * The unfinished steps that have chunks in earlier records but none in this record. Each element identifies the
+   * latest attempt of its step that has emitted chunks.
    */
   readonly open: readonly OutputSource[];
   readonly parts: readonly OutputPart[];

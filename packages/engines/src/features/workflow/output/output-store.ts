@@ -25,8 +25,9 @@ export function outputStoreOf(runs: RunStore): OutputStore {
 
 export class OutputStore {
   /**
-   * Counts the notifications that some run of this workflow may have finished. When it changes, readers check the state
-   * of their run. It rises only with an in-process backend, where subscribing to the notifications is free.
+   * The number of endings received so far. An ending is the store's notification that some run of this workflow may
+   * have finished. When this number changes, each reader checks the state of its run. The number stays 0 unless the
+   * backend is in-process, because only there is a subscription to endings free.
    */
   endings = 0;
   readonly #runs: RunStore;
@@ -54,7 +55,8 @@ export class OutputStore {
     const batch = { ...BATCH, concurrentMax: 2, isolates: (error: unknown) => !isTransient(error) };
     this.#appends = new Batcher({ ...batch, send: (writes) => this.#append(writes) });
     this.#states = new Batcher({ ...batch, itemsMax: JOBS_PER_READ, send: (ids) => this.#readStates(ids) });
-    // This batcher only merges identical reads. `RunStore` then batches the distinct ones and limits concurrency.
+    // `#reads` only merges identical reads, so it needs no limits. It passes each distinct read to `RunStore.read`,
+    // which batches those reads and limits their concurrency.
     this.#reads = new Batcher({ defer: BATCH.defer, send: async (reads) => this.#readOnce(reads) });
   }
 

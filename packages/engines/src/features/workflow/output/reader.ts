@@ -14,7 +14,7 @@ import { type OutputStore, outputStoreOf } from './output-store.ts';
 
 /** Options of {@link WorkflowRuns.output}. */
 export interface WorkflowOutputOptions {
-  /** The `position` of the last chunk that the caller has. By default, it reads from the oldest chunk that is kept. */
+  /** The `position` of the last chunk that the caller has. Default: reading starts at the oldest chunk that is kept. */
   readonly after?: string | undefined;
   /** Whether to wait for new chunks until the run has finished. Default true. */
   readonly follow?: boolean | undefined;
@@ -26,7 +26,7 @@ export interface WorkflowOutputOptions {
 export interface WorkflowChunk<T = unknown> {
   /** The chunk's position in the output, as short ASCII text. Pass it as `after` to resume after it, in any process. */
   readonly position: string;
-  /** The value, or an empty string with `isReset`. */
+  /** The emitted value. It is an empty string if `isReset` is set. */
   readonly value: T | '';
   /** The name of the step. */
   readonly step: string;
@@ -56,8 +56,8 @@ const POLLING = { fraction: 1 / 8, minMs: 16, maxMs: 256 };
  */
 const LISTENING = { fraction: 1 / 2, minMs: 32, maxMs: 1024 };
 /**
- * Replaces `LISTENING` for an in-process backend, which also announces the run's end. Polls are rare, because a test
- * may advance its clock by days.
+ * Replaces `LISTENING` for an in-process backend. Such a backend announces the run's end as well as new output, so
+ * polls can be rare. Frequent polls would slow a test that advances its clock by days.
  */
 const IN_PROCESS = { fraction: 1 / 2, minMs: 1024, maxMs: 2 ** 26 };
 
@@ -88,13 +88,13 @@ class Reader<T> {
   readonly #reading: Reading;
   readonly #stopped = new AbortController();
   readonly #pause: WakeableWait;
-  /** The place after the last chunk that the caller has. */
+  /** Where the reader is in the output: just after the last chunk that the caller has received. */
   #place: OutputPlace | undefined;
   /** Whether the next read includes the record of `#place` again, to check that the store still has that record. */
   #overlaps = true;
   /**
-   * Set if a read has found the output empty. The reader must then get the output from its very first chunk, and throws
-   * if that chunk has already been dropped.
+   * Whether a read found the output empty before the reader had received any chunk. Such a reader expects the run's
+   * very first chunk. It throws if that chunk is dropped before it can be read.
    */
   #hasSeenEmpty = false;
   #isWoken = false;
@@ -187,7 +187,7 @@ class Reader<T> {
     return (Math.floor(now / intervalMs) + 1) * intervalMs;
   }
 
-  /** Reads the next page of records after `#place`. */
+  /** Reads the next page of output records, continuing from where the reader has stopped (`#place`). */
   async #read(persists: boolean): Promise<{ readonly records: OutputRecord[]; readonly isComplete: boolean }> {
     const place = this.#place;
     const overlaps = this.#overlaps && place !== undefined;
@@ -212,7 +212,10 @@ class Reader<T> {
     throw new EngineError('refused', `${this.#run} does not exist`, { reason: 'not-found' });
   }
 
-  /** @param persists Whether to keep retrying during an outage. */
+  /**
+   * Calls `send`, and rejects early if the reader is stopped. If `persists` is true, it retries transient errors, such
+   * as those of an outage, until shutdown begins.
+   */
   #request<Result>(persists: boolean, send: () => Promise<Result>): Promise<Result> {
     const { env, shutdown } = this.#runs.context;
     const { signal } = this.#stopped;

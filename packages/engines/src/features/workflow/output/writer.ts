@@ -18,11 +18,11 @@ import { type OutputStore, outputStoreOf } from './output-store.ts';
 
 const WRITE = new Operation('workflow.output');
 
-/** The limit of a chunk once it is encoded. */
+/** The maximum size of one encoded chunk. */
 const CHUNK_MAX_BYTES = 720 * 1024;
 /**
- * Chunks are combined into one record up to this size. Each group of consecutive chunks from one attempt also counts
- * `PART_BYTES` and the size of the step's name.
+ * The size up to which chunks are combined into one record. Within a record, consecutive chunks of one attempt form a
+ * part. Each part adds `PART_BYTES` and the size of its step's name to the record's size.
  */
 const RECORD_BYTES = 2 ** 17;
 const PART_BYTES = 150;
@@ -32,9 +32,12 @@ const MARKS = 8;
  * The most steps listed in `OutputRecord.open`. This bounds a record's size, because each step name can have 512 bytes.
  */
 const OPEN_MAX = 100;
-/** Chunks that wait to be written may exceed `outputMaxBytes` by this much. */
+/** `emit()` throws if the total size of the unwritten chunks exceeds `outputMaxBytes` by more than this. */
 const BACKLOG_BYTES = 32 * 2 ** 20;
-/** Up to this much of the latest records is kept in memory, to write them again if a failover loses them. */
+/**
+ * The most characters of recently written records that are kept in memory. The writer stores these records again if a
+ * failover loses them.
+ */
 const RECENT_MAX_LENGTH = 4 * 2 ** 20;
 
 /** What a writer needs of its run. */
@@ -45,8 +48,8 @@ export interface WritingRun extends ClaimedRun {
 
 interface Emitter extends OutputSource {
   /**
-   * The attempt number that readers see. `#textOf` may raise it when the attempt's first chunk is written, and then
-   * sets `isNumbered`.
+   * The attempt number that readers see. An attempt that is repeated after a crash needs a new number, so `#textOf` may
+   * raise this one when it writes the attempt's first chunk. `isNumbered` is true from then on.
    */
   attempt: number;
   isNumbered: boolean;
@@ -77,7 +80,7 @@ export class OutputWriter {
   readonly #run: WritingRun;
   readonly #store: OutputStore;
   readonly #track: (work: Promise<unknown>) => void;
-  /** The latest source of each step that has not ended, by call. */
+  /** The latest attempt that has emitted chunks, for each step, by call key. Steps that have succeeded are removed. */
   readonly #sources = new Map<string, OutputSource>();
   /** The keys of the calls that have emitted chunks under this claim, and have not recorded a result yet. */
   readonly #unconfirmed = new Set<string>();
@@ -91,7 +94,7 @@ export class OutputWriter {
   #pending: Pending | undefined;
   #backlogBytes = 0;
   #isClosed = false;
-  /** Settles when all writes so far have. After a failure, all later ones fail too. */
+  /** Resolves when all writes that were queued so far have finished. Once a write fails, all later writes fail too. */
   #written: Promise<void> = Promise.resolve();
 
   /**
@@ -111,7 +114,7 @@ export class OutputWriter {
     return this.#written;
   }
 
-  /** Returns the `emit` for one execution of a step's callback. */
+  /** Returns the `emit()` function that one execution of a step's callback uses to write chunks. */
   open(source: OutputSource): (value: unknown) => void {
     const emitter: Emitter = { ...source, isNumbered: false, count: 0 };
     this.#unconfirmed.add(workflowCallKey(source.call));
@@ -152,10 +155,10 @@ export class OutputWriter {
 
   /**
    * Finishes the pending writes, and ignores further chunks. Call it before the claim ends. It also tells readers to
-   * discard the chunks of interrupted attempts, and those of steps that have failed or were cancelled.
+   * discard the chunks of interrupted attempts.
    *
-   * @param hasFailed Whether the whole run has failed or was cancelled. If so, the chunks of failed and cancelled steps
-   * are kept.
+   * @param hasFailed Whether the whole run has failed or was cancelled. If false, readers are also told to discard the
+   * chunks of failed and cancelled steps.
    */
   async close(hasFailed: boolean): Promise<void> {
     const { kernel, journal } = this.#run;
@@ -236,7 +239,7 @@ export class OutputWriter {
   }
 
   #pendingFor(sizeBytes: number): Pending {
-    // Only whole records are dropped, so a small `outputMaxBytes` needs small records.
+    // Trimming the output drops whole records, so each record must be small compared with `outputMaxBytes`.
     const maxBytes = Math.min(RECORD_BYTES, this.#run.definition.outputMaxBytes / MARKS);
     if (this.#pending !== undefined && this.#pending.sizeBytes + sizeBytes <= maxBytes) return this.#pending;
     const pending: Pending = { parts: [], sizeBytes: 0 };
@@ -283,7 +286,7 @@ export class OutputWriter {
     return (await journal.persist(() => this.#store.read(jobId, -1))).records[0];
   }
 
-  /** Returns the next write, and moves the tail past it. */
+  /** Builds the write that appends `parts` to the output as one record, and advances `#tail` past that record. */
   #writeOf(tail: Tail, parts: readonly PendingPart[]): OutputWrite {
     const { definition, jobId, claimId } = this.#run;
     const { position, sizeBytes: bytesBefore } = tail;
@@ -301,7 +304,7 @@ export class OutputWriter {
     const { call, key, isReset } = emitter;
     if (!emitter.isNumbered) {
       // An attempt that is repeated after a crash has the same number as the crashed attempt. Raise the number in the
-      // output, so that readers can tell their chunks apart.
+      // output, so that readers can distinguish the chunks of the two attempts.
       const earlier = this.#sources.get(workflowCallKey(call));
       if (earlier?.key === key && !isReset) emitter.attempt = Math.max(emitter.attempt, earlier.attempt + 1);
       emitter.isNumbered = true;
@@ -338,7 +341,7 @@ export class OutputWriter {
     return this.#run.journal.persist(() => this.#store.append(write, this.#run.ttlMs), write.record.length);
   }
 
-  /** Writes again the recent records that a failover has lost. Throws `claimLost()` if that is impossible. */
+  /** Stores recent records again if a failover has lost them. Throws `claimLost()` if they cannot be restored. */
   async #restore(): Promise<void> {
     const text = await this.#readLast();
     const last = text === undefined ? undefined : (JSON.parse(text) as OutputRecord);

@@ -22,7 +22,7 @@ export interface Timer {
 
 type Run = Pick<NewQueueJob, 'id' | 'key' | 'data'>;
 
-/** What the timers need of the store of the runs. */
+/** The part of `RunStore` that the deadline timers use. */
 interface Store {
   readonly context: Context<unknown>;
   readonly workflow: string;
@@ -68,8 +68,8 @@ export class DeadlineTimers {
   /**
    * Removes the deadline timer of `run`, if it has one. Never rejects, because a leftover timer has no effect.
    *
-   * @param stored Set if `run` was not added because its id was in use: the payload of the existing run. If both runs
-   * have the same timer, the timer is kept.
+   * @param stored The payload of an existing run with the same id, if that run has kept `run` from being added. If both
+   * runs have the same timer, the timer is kept.
    */
   async remove(run: Run, stored?: string): Promise<void> {
     const id = this.#timerOf(run)?.id;

@@ -47,7 +47,10 @@ interface InboxIndex {
    * That happens after a failover, or when a later run reuses the id.
    */
   last: string | undefined;
-  /** Maps signals with a `dedupeKey` to the positions of their inbox records, as `<digest><position> ` for each. */
+  /**
+   * The inbox positions of the signals that have a `dedupeKey`. The string has one item per signal: the signal's digest
+   * (`digestOf`), then its position, then a space.
+   */
   positions: string;
 }
 
@@ -91,7 +94,8 @@ export class FirstSignals {
   }
 
   /**
-   * Returns the first signal that the job `id` was sent with the same `messageKey` as `signal`, or undefined if none.
+   * Returns the first signal sent to job `id` that has the same `messageKey` as `signal`. Returns undefined if there is
+   * none.
    */
   find(id: string, signal: Signal): Promise<FirstSignal | undefined> {
     return this.#searches.add({ id, signal });
@@ -139,7 +143,7 @@ export class FirstSignals {
   }
 }
 
-/** Returns the position of the first record with the signal's key, or infinity. */
+/** Returns the inbox position of the first indexed signal with the same `messageKey` as `signal`, or else infinity. */
 function positionIn({ positions }: InboxIndex, signal: Signal): number {
   const digest = digestOf(signal);
   const at = positions.indexOf(digest);

@@ -41,11 +41,17 @@ export const VALUE_MAX_BYTES: number = 2 ** 19;
 
 export type Entry = WorkflowEntry<ErrorDetails>;
 export type Signal = Extract<WorkflowMessage<ErrorDetails>, { kind: 'signal' }> & {
-  /** Identifies the value of a signal with a `dedupeKey`. Earlier releases omitted it. */
+  /**
+   * A digest of the signal's value, set if the signal has a `dedupeKey`. It reveals a `dedupeKey` that is reused with
+   * another value. Earlier releases omitted it.
+   */
   readonly fingerprint?: string | undefined;
-  /** Set if the signal was sent with `startWith`. It is encoded with the application's codec when it is stored. */
+  /** Set if the signal was sent with `startWith`. This field is stored encoded with the application's codec. */
   readonly start?: SignalStart | undefined;
-  /** Set if it was sent with `startWith` after the function had ended. It then belongs to the next run. */
+  /**
+   * Set if the signal was sent with `startWith` after the workflow function had ended. Such a signal belongs to the
+   * next run.
+   */
   readonly isLate?: true | undefined;
   /**
    * The `generationOf()` value of the generation that this signal is meant for. Other generations ignore the signal. It
@@ -56,7 +62,7 @@ export type Signal = Extract<WorkflowMessage<ErrorDetails>, { kind: 'signal' }> 
 /** The input and context with which a `startWith` signal starts a run. */
 export interface SignalStart {
   readonly input: unknown;
-  /** The sender's context, as the job stores it. */
+  /** The application's context of the call that sent the signal, as `hooks.capture()` returns it. */
   readonly context?: string | undefined;
 }
 export type CallEntry = WorkflowCallEntry<ErrorDetails>;
@@ -77,7 +83,7 @@ export type Outcome = WorkflowOutcome<ErrorDetails>;
 export interface EventNotice {
   readonly kind: 'events';
   readonly id: string;
-  /** The id of the wait. */
+  /** The id under which the `waitFor` call is registered in events/registry.ts. */
   readonly wait: string;
   readonly positions: readonly number[];
   readonly atMs: number;
@@ -86,14 +92,14 @@ export interface EventNotice {
 /** A journal note that records how far a `waitFor` call has searched its stream without finding a matching event. */
 export interface SearchNote {
   readonly kind: 'searched';
-  /** The key of the call. */
+  /** Identifies the `waitFor` call, as `workflowCallKey` formats it. */
   readonly wait: string;
-  /** The call has no match up to this position. */
+  /** The stream position up to which the call has searched without finding a matching event. */
   readonly through: number;
   /**
-   * The range of the stream that the call need not search itself. A stream consumer, the waker, sends the run an
-   * `EventNotice` for each event with the call's key after the position `after`. This holds only while the waker's
-   * consumer group has this `epoch`.
+   * Set if the call need not search the stream beyond the position `after`. For each later event with the call's key, a
+   * stream consumer, the waker, sends the run an `EventNotice`. This is valid only while the waker's consumer group has
+   * the given `epoch`.
    */
   readonly coverage?: { readonly epoch: string; readonly after: number } | undefined;
   /**
@@ -119,7 +125,10 @@ export interface RememberedEvents {
     takenAtMs: number,
     ...taken: number[],
   ])[];
-  /** The latest `takenAtMs` among the topics that were dropped from `topics` to limit its size. */
+  /**
+   * The latest `takenAtMs` among the topics that were dropped to limit the size of `topics`. The run may already have
+   * received an event up to this time. So if such an event matches a topic that is not in `topics`, the run gets stuck.
+   */
   readonly forgottenMs?: number | undefined;
 }
 
@@ -132,7 +141,10 @@ export interface Proof {
   readonly jobId: string;
   readonly position: number;
   readonly digest: string;
-  /** Set for a child's result: retention does not delete the child before this time. */
+  /**
+   * Set if the proof accompanies a child's result. Retention keeps the child's job at least until this time, so a job
+   * that is missing earlier was lost in a failover.
+   */
   readonly keptUntilMs?: number;
 }
 
@@ -183,8 +195,8 @@ export const storedLimits = ({ entriesMax, sizeMaxBytes }: RunLimits): RunLimits
     : { entriesMax, sizeMaxBytes };
 
 /**
- * Each restart, and each redrive that changes the journal, has a higher epoch than those before. The epoch is part of
- * the keys of steps and of the ids of children, unless it is 0.
+ * A number that increases with each restart of a run, and with each redrive that changes its journal. An epoch above 0
+ * is part of the idempotency keys of steps and of the run ids of children.
  */
 interface Epoch {
   readonly epoch: number;
@@ -200,11 +212,14 @@ export interface Parent extends Partial<Epoch> {
    */
   readonly proof?: Proof | undefined;
   readonly seen?: number | undefined;
-  /** The epoch of the parent's latest redrive when it started or continued the child. */
+  /**
+   * The parent's `redrive.epoch` when it started or continued this child. It keeps one redrive of the parent from
+   * redriving the child twice.
+   */
   readonly redrive?: number | undefined;
   /**
-   * When the child's `delayMs` ends. It is stored here because the store drops a job's delay when it reopens the job,
-   * and the worker must then apply the delay itself.
+   * The time at which the child's `delayMs` ends. A job loses its delay when the store reopens it, so a reopened child
+   * can be claimed too early. The worker then releases the child until this time.
    */
   readonly dueMs?: number | undefined;
 }
@@ -216,11 +231,11 @@ export interface Restart extends Epoch {
    */
   readonly id: string;
   /**
-   * The fingerprint of the input that the run was first started with, for comparing a repeated `start()`. It is encoded
-   * with the application's codec. Earlier releases of Quorate omitted it.
+   * The fingerprint of the run's original input. A repeated `start()` compares its own input with this fingerprint. The
+   * field is encoded with the application's codec. Earlier releases of Quorate omitted it.
    */
   readonly inputFingerprint?: string | undefined;
-  /** The number of restarts so far. It is 0 for a run that has replaced another. */
+  /** How often the run has restarted. It is 0 if the run has replaced an earlier run and has not restarted since. */
   readonly count: number;
   /**
    * The positions of this generation's first records in the journal and in the inbox. When a journal entry refers to a
@@ -250,20 +265,21 @@ export interface Restart extends Epoch {
    * 1,000. The run ignores a sender's repeat of one of those signals.
    */
   readonly carried?: string | undefined;
-  /** Set if this run has received a signal with `startWith`. */
+  /** Set if an earlier generation of this run has received a signal that was sent with `startWith`. */
   readonly hasReceivedStart?: true | undefined;
 }
 
 export interface Redrive extends Epoch, RedriveChoices {
   /**
-   * The number of messages in the inbox at the time of the redrive. The run ignores those messages, except for the
-   * signals.
+   * The number of messages in the inbox at the time of the redrive. Of those messages, the redriven run considers only
+   * the signals. It ignores the others, such as an earlier cancellation.
    */
   readonly messages: number;
 }
 
 /**
- * The point from which a run sees the events of streams. Without an origin, that is the time when its job was added.
+ * The point from which a run sees the events of streams. A run without an origin sees the events from the time when its
+ * job was added.
  */
 export interface Origin {
   readonly atMs: number;
@@ -272,8 +288,9 @@ export interface Origin {
 }
 
 /**
- * The key of an internal option of `start()`: the time at which the application requested the run. It is set if the job
- * is added later, as for a start from SQL, and becomes the run's origin.
+ * The key of an internal option of `start()`. The option holds the time at which the application requested the run, and
+ * that time becomes the run's origin. It is set if the run's job is added some time after the request, as for a start
+ * from SQL.
  */
 export const REQUESTED_AT: unique symbol = Symbol('requested at');
 
@@ -287,8 +304,8 @@ export interface RunData {
   readonly version: number;
   readonly input?: unknown;
   /**
-   * The run's limits, omitted if they are the defaults. A sender of signals that lacks the workflow's options reads
-   * them here.
+   * The run's limits, omitted if they are the defaults. They are stored so that a process without the workflow's code
+   * can apply them when it sends a signal.
    */
   readonly limits?: RunLimits | undefined;
   /**
@@ -302,14 +319,14 @@ export interface RunData {
   /** Set for a child run: its parent, and the parent's `wf.child()` call that started it. */
   readonly parent?: Parent | undefined;
   readonly origin?: Origin | undefined;
-  /** `atMs` is when the run is cancelled if it has not finished. `ms` is the `deadlineMs` it was started with. */
+  /** The run is cancelled if it has not finished by `atMs`. `ms` is the `deadlineMs` that the run was started with. */
   readonly deadline?: { readonly atMs: number; readonly ms: number } | undefined;
   /**
-   * Set if this run has replaced a finished run with its id, through `startWith`. The first worker drops the old run's
-   * records, stores `context` on the job, and removes this field.
+   * Set if a signal with `startWith` has started this run in place of a finished run with the same id. The first worker
+   * that claims this run drops the old run's records, stores `context` on the job, and removes this field.
    */
   readonly replacing?: Pick<SignalStart, 'context'> | undefined;
-  /** The latest `wf.restart()`, or the replacement of an earlier run. */
+  /** Describes the latest `wf.restart()`. It is also set if this run has replaced an earlier run with the same id. */
   readonly restart?: Restart | undefined;
   /** The latest redrive that has changed the journal since the last restart. */
   readonly redrive?: Redrive | undefined;
@@ -318,13 +335,16 @@ export interface RunData {
 export interface RunFailure {
   readonly state: 'failed' | 'cancelled';
   readonly error: ErrorDetails;
-  /** The `proof` field of the message that cancelled the run. Set only if no worker had claimed the run yet. */
+  /**
+   * The `proof` of the cancellation message, if the run was cancelled before any worker had claimed it. The message
+   * that reports the run's end to its parent carries the same proof.
+   */
   readonly proof?: Proof | undefined;
 }
 
 /**
- * A store cannot remove the progress of a job, so a run that replaces another run stores this JSON text, which means
- * "no progress".
+ * The JSON text that means "no progress". A run that replaces another run stores it to clear the old run's progress,
+ * because a store can overwrite a job's progress but cannot remove it.
  */
 export const NO_PROGRESS = '"quorate/no-progress"';
 
@@ -338,7 +358,8 @@ export const jobIdOf = (workflow: string, id: string): string => storedIdOf(queu
 /**
  * Builds the job of a new run.
  *
- * @param caller The caller whose context the job stores. By default the one in `options`, or else the current one.
+ * @param caller The caller whose context is stored with the job. Defaults to the caller that `options` names, or else
+ * to the code that is calling now.
  */
 export function runJob(
   { env, values, hooks }: Pick<Context<unknown>, 'env' | 'values' | 'hooks'>,
@@ -385,8 +406,8 @@ export function stepKeyOf(workflow: string, { id, token }: RunData, call: Workfl
 }
 
 /**
- * Derives a child's token from its parent's. With a random token, a child would lose the keys of its steps if a
- * failover made its parent start it again.
+ * Derives a child's token from its parent's token. A failover can make the parent start the child again. With a random
+ * token, the child's steps would then get different idempotency keys.
  */
 export const childTokenOf = (parent: RunData, call: WorkflowCallId, epoch: number): string | undefined =>
   parent.token && stepKeyOf('', parent, call, epoch);
@@ -409,11 +430,14 @@ export const fieldsIn = (payload: string = '{}'): Partial<Omit<RunData, 'input'>
 export const runDataOf = (values: Values, job: { readonly data: string }, reading: Reading): Partial<RunData> =>
   values.unpack(JSON.parse(job.data) ?? {}, ['input'], reading);
 
-/** Returns the result of the job of a run that has failed or was cancelled. */
+/** Serialises the failure of a failed or cancelled run. The text is stored as the result of the run's job. */
 export const failureText = (values: Values, failure: RunFailure): string =>
   JSON.stringify(values.pack(failure, ['error']));
 
-/** Returns the error of the job of a stuck run. It is ASCII, which a database in any encoding accepts. */
+/**
+ * Serialises the reason why a run is stuck. The text is stored as the error of the run's job. It is ASCII, so that a
+ * database accepts it whatever its encoding.
+ */
 export const stuckText = (why: string, error: ErrorDetails | undefined): string => asciiJson({ stuck: why, error });
 
 /** The inverse of `stuckText`. It also accepts a plain reason, which the queue itself and earlier releases store. */

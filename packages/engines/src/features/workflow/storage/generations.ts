@@ -9,11 +9,11 @@ import { contentFingerprint, FINGERPRINT_LENGTH } from '../../../runtime/identit
 import type { Values } from '../../../runtime/values/values.ts';
 import { type Message, messageKey, type Restart, type RunData, type Signal } from './format.ts';
 
-/** This many signals with a `dedupeKey` are remembered across restarts. */
+/** The most signals with a `dedupeKey` that a run remembers across restarts, to detect duplicates. */
 const KEYED_MAX = 1000;
 /**
- * This many signals without a `dedupeKey` are remembered across restarts. Few are enough, because such a signal is
- * repeated only by Quorate's own retries, which happen within seconds.
+ * The most signals without a `dedupeKey` that a run remembers across restarts, to detect duplicates. Few are enough,
+ * because such a signal is repeated only by Quorate's own retries, which happen within seconds.
  */
 const UNKEYED_MAX = 200;
 const DIGEST_LENGTH = 12;
@@ -21,7 +21,7 @@ const NO_FINGERPRINT = '-'.repeat(FINGERPRINT_LENGTH);
 
 type Generation = Pick<RunData, 'restart' | 'redrive'>;
 
-/** Returns the positions of the first records of the lists of a run. */
+/** Returns the positions at which a run's journal and inbox begin. Both are 0 unless the run has restarted. */
 export function listStartsOf(job: { readonly data: string }): { readonly journal: number; readonly inbox: number } {
   return (JSON.parse(job.data) as Generation | null)?.restart ?? { journal: 0, inbox: 0 };
 }
@@ -32,8 +32,8 @@ export const nextEpochOf = ({ restart, redrive }: Generation): number => (redriv
 export const isKeyed = ({ id }: Pick<Signal, 'id'>): boolean => id.startsWith('key ');
 
 /**
- * The id prefix of a signal from an operator. If its schema rejects the signal, the worker stores the reason for the
- * operator to read. See `operator-signals.ts`.
+ * The id prefix of a signal from an operator. If such a signal fails schema validation, the worker stores the error for
+ * the operator to read. See `operator-signals.ts`.
  */
 export const OPERATOR_ID = 'operator ';
 
@@ -41,7 +41,7 @@ export const OPERATOR_ID = 'operator ';
 export const generationOf = ({ restart, token = '' }: Pick<RunData, 'restart' | 'token'>): string =>
   restart?.id ?? token;
 
-/** Gives a signal with a `dedupeKey` the fingerprint of its value. */
+/** Returns the signal with the fingerprint of its value added. A signal without a `dedupeKey` is returned unchanged. */
 export const withFingerprint = (signal: Signal): Signal =>
   isKeyed(signal) ? { ...signal, fingerprint: contentFingerprint(undefined, signal.value) } : signal;
 
@@ -59,8 +59,8 @@ export function wasReceived({ restart }: Generation, signal: Signal): boolean {
 }
 
 /**
- * Returns the fingerprint of the input that a run was started with, or undefined if an earlier release restarted the
- * run without storing it.
+ * Returns the fingerprint of the input that a run was started with. Returns undefined if the run was restarted by an
+ * older version of Quorate, which did not store that fingerprint.
  */
 export const startFingerprintOf = (values: Values, data: Pick<RunData, 'restart' | 'input'>): string | undefined =>
   data.restart === undefined
@@ -70,7 +70,10 @@ export const startFingerprintOf = (values: Values, data: Pick<RunData, 'restart'
 const fingerprintsOf = (values: Values, restart: Restart | undefined): string =>
   (restart && values.unpack(restart, ['fingerprints']).fingerprints) ?? '';
 
-/** Returns the fingerprint of a signal for which `wasReceived` holds, if it had one. */
+/**
+ * Returns the fingerprint with which an earlier generation received this signal, or undefined if none was stored. Call
+ * it only if `wasReceived` is true for the signal.
+ */
 export function receivedFingerprint(values: Values, { restart }: Generation, signal: Signal): string | undefined {
   if (!isKeyed(signal)) return undefined;
   const { keyed } = restart!;
@@ -123,9 +126,9 @@ export const carriedDigests = (signals: readonly Signal[]): string | undefined =
   signals.slice(0, KEYED_MAX).map(digestOf).join('') || undefined;
 
 /**
- * Whether a sender has repeated a signal that the latest restart has copied for this generation. The repeat can reach
- * the inbox before the copy does. The run ignores the repeat, so that it receives the copied signals in their original
- * order.
+ * Whether `signal` is a sender's duplicate of a signal that the latest restart has copied into this generation. The
+ * duplicate can reach the inbox before the restart's copy does. The run ignores the duplicate, so that it receives the
+ * copied signals in their original order.
  */
 export const repeatsCopy = ({ restart }: Generation, signal: Signal): boolean =>
   signal.carriedBy === undefined && restart?.carried?.includes(digestOf(signal)) === true;

@@ -1,4 +1,7 @@
-/** Writes to the inboxes of one workflow. The messages of a run keep their order, and never wait for another run. */
+/**
+ * Posts messages to the inboxes of one workflow's runs. The messages for one run are stored in order. A run that is
+ * locked does not delay the messages for other runs.
+ */
 import { Batcher } from '@quorate/env/async';
 import type { InboxResult, InboxWrite } from '../../../ports/journal-store.ts';
 import { backoff } from '../../../runtime/async/retry.ts';
@@ -21,7 +24,10 @@ export type Behind = { readonly queue: string; relay(): Promise<void> } | undefi
 export interface Post {
   readonly text: string;
   readonly isUrgent: boolean;
-  /** Set if a restart has copied this signal: the restart's id. Only posts with equal values can share a record. */
+  /**
+   * The id of the restart that has copied this signal, if any. Posts can share a record only if their `carriedBy` is
+   * the same.
+   */
   readonly carriedBy?: string | undefined;
   /** Set if the message is a signal. If `limits` is undefined, the limits stored in the run's payload apply. */
   readonly signal?:
@@ -36,7 +42,10 @@ interface Pending extends Post {
 
 export interface InboxWriterOptions {
   readonly env: EngineEnv;
-  /** How long a run may stay locked before its messages fail. */
+  /**
+   * How long to retry a write while another transaction has locked the run's job. After that, all pending posts to that
+   * run reject with `timed-out`.
+   */
   readonly timeoutMs: number;
   send(writes: readonly InboxWrite[]): Promise<readonly InboxResult[]>;
   limitsOf(id: string): Promise<RunLimits>;

@@ -22,8 +22,10 @@ export const hasReceivedStart = ({ restart }: Pick<RunData, 'restart'>, received
 
 /**
  * Counts the run's unfinished jobs in the signal queue, which holds the signals sent in transactions. Returns 0 if the
- * run has received no such signal. A signal can reach the inbox before its job is handled, and the job then delivers it
- * again. So the next generation must remember at least this many signals, to ignore the repeats.
+ * run has received no such signal.
+ *
+ * A signal can be relayed to the inbox while its job is still in the queue. That job later delivers the signal a second
+ * time. So the next generation must remember at least this many signals, to ignore the repeats.
  */
 export async function countRelays(
   store: RunStore,
@@ -37,7 +39,7 @@ export async function countRelays(
   );
 }
 
-/** Returns a copy of a signal for the generation that the restart `restartId` begins. */
+/** Copies a signal for the run's next generation. `restartId` identifies the restart that begins that generation. */
 export const copyFor = (restartId: string, { isLate: _isLate, ...signal }: Signal): Signal => ({
   ...signal,
   carriedBy: restartId,
@@ -58,7 +60,10 @@ export interface Succession extends Pick<Restart, 'id' | 'journal' | 'inbox' | '
   readonly replacing?: RunData['replacing'];
 }
 
-/** Returns the payload of the next run. The key and the tags stay, because the store has indexed them. */
+/**
+ * Returns the payload of the next run. That run keeps the key and the tags of the earlier run, because the store has
+ * already indexed the job by them.
+ */
 export function nextRunText(
   { values, serverClock }: Context<unknown>,
   before: RunData,
@@ -101,8 +106,10 @@ export function nextRunText(
 }
 
 /**
- * Returns the settlement fields for a run that is replaced. They set the job's context to that of the signal's sender,
- * and clear the job's progress.
+ * Returns the settlement fields for a run that a `startWith` signal replaces. They clear the job's progress, and store
+ * `context` in the job's options.
+ *
+ * @param context The encoded `context` option of the signal's sender.
  */
 export const replacementOf = (context: string | undefined): Pick<QueueClaim, 'options' | 'progress'> => ({
   options: JSON.stringify({ context }),

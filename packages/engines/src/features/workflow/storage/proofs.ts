@@ -1,8 +1,8 @@
 /**
- * Checks proofs. A failover can lose the last records of a run, whose worker may still write to a parent or a child
- * afterwards. So each of those writes names a record in the sender's journal, and counts only if that record is stored.
- * The record is older than the write, so any later failover that keeps the write keeps the record too. See
- * docs/internals/workflows.md#parents-and-children.
+ * Checks proofs. A failover can lose the last records of a run's journal. The run's worker may still write to the run's
+ * parent or children afterwards. So each write to a parent or child names a record in the sender's journal, and counts
+ * only if that record is stored. The record is older than the write, so any later failover that keeps the write keeps
+ * the record too. See docs/internals/workflows.md#parents-and-children.
  */
 import type { Context } from '../../../runtime/context.ts';
 import { fingerprintOf } from '../../../runtime/fingerprint.ts';
@@ -12,14 +12,15 @@ import { listStartsOf } from './generations.ts';
 import { RunStores } from './run-store.ts';
 
 /**
- * The digest of a record for a proof. It normalises the JSON, because a store may return other text than was written.
+ * Returns the digest by which a proof identifies a journal record. It normalises the record's JSON first, because a
+ * store may return the JSON in a different format than it was written in.
  */
 export const digestOf = (jobId: string, position: number, record: string): string =>
   fingerprintOf([`${jobId} ${position} ${JSON.stringify(JSON.parse(record))}`]).slice(0, 16);
 
 /**
  * Whether the journal record that `proof` identifies is stored. Call this only after reading the message or job that
- * carries the proof.
+ * carries the proof. The sender stores the record before that message or job, so an earlier check could miss it.
  */
 export async function isProven(context: Context<unknown>, proof: Proof): Promise<boolean> {
   const { workflow, jobId, position, digest } = proof;
@@ -72,7 +73,8 @@ export class ParentChecks {
   async #check(proof: Proof): Promise<ProofState> {
     await microtasksDrained();
     this.#waiting.delete(proof.digest);
-    // A missing parent counts as `lost` and not as `gone`, because the failover may have lost the parent's job too.
+    // An infinite `keptUntilMs` makes `stateOf` return `lost` instead of `gone` if the parent's job is missing. The
+    // failover that lost the record may have lost that job too.
     return stateOf(this.#context, { ...proof, keptUntilMs: Number.POSITIVE_INFINITY });
   }
 }

@@ -8,7 +8,7 @@ const INBOXES_MAX = 1000;
 const DIGEST = /"digest":\s*"(\w+)"/g;
 
 export interface Receipt {
-  /** The id of the job. */
+  /** The id of the job to whose inbox the message was posted. */
   readonly id: string;
   /** A lower bound for the position of the message. */
   readonly from: number;
@@ -33,7 +33,8 @@ export class Receipts {
   }
 
   /**
-   * Returns a lower bound for the position of the next message in this job's inbox. It may be wrong after a failover.
+   * Returns the last known length of a job's inbox, or 0 if none is known. The next message will be stored at this
+   * position or a later one, unless a failover has lost records of the inbox.
    */
   nextPosition(id: string): number {
     return this.#lengths.get(id) ?? 0;

@@ -4,7 +4,10 @@ import { afterMicrotasks } from '../../../runtime/process/microtasks.ts';
 import { type Reading, readableError, type Values } from '../../../runtime/values/values.ts';
 import type { Entry, Message, Note, Outcome } from './format.ts';
 
-/** Entries or messages share a record up to this many characters, which are at most three bytes each. */
+/**
+ * The limit on the total length, in characters, of the entries or messages that are combined in one record. In bytes,
+ * the record can be up to three times as large.
+ */
 export const RECORD_LENGTH: number = 2 ** 18;
 /** The `Batcher` options for merging items into one request: at most this many items, with this total length. */
 export const BATCH: { itemsMax: number; sizeMax: number; defer: (task: () => void) => void } = {

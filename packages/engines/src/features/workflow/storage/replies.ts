@@ -19,7 +19,10 @@ import { BATCH, packItem, unpackItem } from './records.ts';
 const REPLY_KEEP_MS = 7 * 86_400_000;
 const REPLIES_PER_READ = 100;
 
-/** `unanswered` means that the run has received the request, and has restarted without replying. */
+/**
+ * The stored reply to a request. Its kind is `unanswered` if the run received the request and then restarted without
+ * replying.
+ */
 export type Reply = (Outcome | { readonly kind: 'unanswered' }) & Pick<Signal, 'fingerprint'>;
 
 const prefixOf = (jobId: string): string => `workflow-replies/${jobId}/`;
@@ -80,7 +83,7 @@ export class Replies {
     for (const listener of this.#listeners.get(key) ?? []) listener();
   }
 
-  /** Returns a reply, and a function that deletes it. Concurrent calls share their requests. */
+  /** Returns a reply, and a function that deletes it. Concurrent calls are batched into one read. */
   async get(
     jobId: string,
     replyTo: string,

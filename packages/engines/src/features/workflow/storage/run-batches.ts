@@ -6,7 +6,10 @@ import { isTransient } from '../../../runtime/errors/classify.ts';
 import { BATCH } from './records.ts';
 
 export const JOBS_PER_READ = 100;
-/** A job with a larger input or result is read by itself. */
+/**
+ * The maximum size of a payload or result in a batched read of jobs. A job that exceeds it is read again in a separate
+ * request.
+ */
 const BATCHED_VALUE_MAX_BYTES = 2 ** 16;
 
 /** The records that one request has found for one read. */
@@ -14,7 +17,8 @@ export interface Records {
   readonly records: readonly string[];
   readonly isComplete: boolean;
   /**
-   * True if the read has shown that its `keyQueue`, the workflow's signal queue, had no unfinished job for this run.
+   * True if the store found no unfinished job for this run in the workflow's signal queue. The store checks this only
+   * for a read that names that queue as its `keyQueue`.
    */
   readonly isWithoutKeyJobs: boolean;
 }
@@ -62,8 +66,8 @@ export class RunBatches {
     );
     return reads.map((read, index) => {
       const found = records[index] ?? [];
-      // The response reached its size limit on an earlier read of this batch, so this read got no records. Queue it
-      // again now, so that it is served before the earlier read's next page.
+      // This read got no records, because the reads before it in the batch filled the response. Queue it again now, so
+      // that it is served before those reads request their next page.
       if (index >= complete && found.length === 0) return this.reads.add(read);
       return { records: found, isComplete: index < complete, isWithoutKeyJobs: withoutKeyJobs?.[index] === true };
     });

@@ -23,7 +23,7 @@ export interface Start {
   readonly mismatch?: EngineError;
 }
 
-/** The part of a run store that starts use. */
+/** The part of a run store that `RunStarts` needs. */
 interface Store {
   readonly context: Context<unknown>;
   readonly workflow: string;
@@ -44,7 +44,7 @@ export class RunStarts {
 
   /** Adds the runs that do not exist. */
   async add(jobs: readonly NewQueueJob[], tx?: unknown): Promise<Start[]> {
-    // Without a transaction, the timers go first, so that a crash leaves no run without its timer.
+    // Without a transaction, add the deadline timers before the runs, so that a crash leaves no run without its timer.
     if (tx === undefined) await this.#store.timers.add(jobs);
     const added = await this.#store.jobQueue.addJobs(jobs, tx);
     const startOf = async (job: NewQueueJob): Promise<Start> => {
@@ -80,8 +80,9 @@ export class RunStarts {
   }
 
   /**
-   * Determines the result of starting `job`, given the payload `stored` of the run that exists with its id. A different
-   * input is a mismatch. If both have the same token, an earlier try of this call added the run, so it counts as new.
+   * Returns the result of starting `job` when a run with its id exists. `stored` is that run's payload. If the inputs
+   * differ, the result is a mismatch. If the tokens are equal, an earlier try of this call added the run, so the run
+   * counts as new.
    */
   #startOf(job: NewQueueJob, stored: string | undefined): Start {
     if (stored === undefined || stored === job.data) return { isNew: true };

@@ -95,7 +95,7 @@ export class RunStore {
   readonly #inboxes: InboxWriter;
   /**
    * A second writer, for signals that were sent in transactions. A write in `#inboxes` may wait until such a signal is
-   * delivered, so using one writer for both would deadlock.
+   * delivered. With one writer, that signal would be queued behind the waiting write, which is a deadlock.
    */
   readonly #relays: InboxWriter;
 
@@ -176,7 +176,7 @@ export class RunStore {
     }
   }
 
-  /** Like `records`, but yields their entries or messages. */
+  /** Like `records`, but yields the entries or messages that the records contain. */
   async *items<List extends keyof ItemOf>(id: string, list: List, first: number = 0): AsyncGenerator<ItemOf[List]> {
     for await (const record of this.records(id, list, first))
       yield* itemsIn<ItemOf[List]>(this.context.values, record, 'inspect');
@@ -232,7 +232,7 @@ export class RunStore {
 
   /**
    * Cancels a job if it has never been claimed. False means that the job is unchanged. True means only that it may have
-   * been cancelled, because `BulkRunStore` gets one result for a whole batch.
+   * been cancelled, because the subclass `BulkRunStore` cancels many jobs in one request and gets one result for all.
    */
   async endUnclaimed({ id, result }: UnclaimedEnd): Promise<boolean> {
     return (await this.call(() => this.port.cancel(this.queue, [id], { result }))) > 0;
@@ -246,7 +246,10 @@ export class RunStore {
     return this.call(() => this.port.reopen(this.queue, reopening, this.seen?.condition));
   }
 
-  /** Sends the outcome of a run that has ended without a worker to its parent, if it has one. */
+  /**
+   * Sends a run's outcome to its parent, if it has one. Use it for a run that was terminated, or cancelled before any
+   * worker claimed it, because no worker sends the outcome of such a run.
+   */
   async tellParent(job: StoredQueueJob): Promise<void> {
     const { values, serverClock } = this.context;
     const { id, parent } = fieldsIn(job.data);
@@ -258,9 +261,9 @@ export class RunStore {
   }
 
   /**
-   * Warns of the unreceived signals of a run that has ended without a worker.
+   * Warns of the unreceived signals of a run that was terminated, or cancelled before any worker claimed it.
    *
-   * @param unread A tracker to which the caller has added the entries of the run's journal, if it has any.
+   * @param unread A tracker to which the caller has added all entries of the run's journal.
    */
   async reportUnread(job: StoredQueueJob, unread: UnreadSignals): Promise<void> {
     const data = fieldsIn(job.data);
@@ -273,7 +276,7 @@ export class RunStore {
   /**
    * Sends a signal.
    *
-   * @param limits By default, those that the run was started with.
+   * @param limits The run's limits on signals. Default: the limits that the run was started with.
    * @param isLate Stores the signal even if the run has ended, so that `get()` lists it.
    * @param isUrgent Ends the delay of a run that has never been claimed.
    */
@@ -396,8 +399,8 @@ export class RunStores {
   }
 
   /**
-   * Returns the store of a workflow. Only stores with the default timeout are cached, and so batch the requests of
-   * different callers.
+   * Returns the store of a workflow. A store with the default timeout is cached, so it can batch the requests of
+   * different callers. For any other timeout, each call creates a new store.
    */
   of(workflow: string, timeoutMs: number = REQUEST_TIMEOUT_MS): RunStore {
     if (timeoutMs !== REQUEST_TIMEOUT_MS) return new RunStore(this.#context, workflow, timeoutMs);

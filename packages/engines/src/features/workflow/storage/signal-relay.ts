@@ -16,9 +16,9 @@ import { type StartingSignal, signalOrStart } from './start-with.ts';
 const SIGNALS_PER_READ = 16;
 
 /**
- * Prepares a signal that was sent in a transaction for the inbox. Its `atMs` is only the sender's estimate, because the
- * sender could not wait to read the server's clock. So `atMs` is clamped to within 1 ms of `addedAtMs`, the server's
- * time for the signal's job. That margin preserves the order of signals sent at the same moment.
+ * Returns the inbox message for a signal that was sent in a transaction. The signal's `atMs` is only an estimate,
+ * because the sender could not wait to read the server's clock. So `atMs` is clamped to within 1 ms of `addedAtMs`, the
+ * server's time for the signal's job. That margin preserves the order of signals sent at the same moment.
  */
 function relayed(signal: Signal, addedAtMs: number): Signal {
   const atMs = Math.min(Math.max(signal.atMs, addedAtMs - 1), addedAtMs + 1);

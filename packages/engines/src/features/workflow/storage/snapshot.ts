@@ -10,7 +10,10 @@ import type { RunStore } from './run-store.ts';
 
 const ATTEMPTS = 3;
 
-/** `get()` reads this many characters of a journal, and as many of an inbox. */
+/**
+ * The size limit for reading a run's journal, and separately its inbox, in characters. `get()` and
+ * `operator-signals.ts` pass it as `lengthMax`.
+ */
 export const READ_MAX_LENGTH: number = 64 * 2 ** 20;
 
 export interface Snapshot {
@@ -21,7 +24,7 @@ export interface Snapshot {
 }
 
 export interface SnapshotOptions {
-  /** The characters to read of each list. */
+  /** The size limit for each of the journal and the inbox, in characters. Reading of a list stops beyond this size. */
   readonly lengthMax: number;
   readonly reading: Reading;
   readonly hasInbox: boolean;

@@ -39,7 +39,10 @@ const HELD_MS = 10_000;
 export interface StartingSignal {
   readonly id: string;
   readonly signal: Signal;
-  /** The limits to apply. By default, those that the run was started with. */
+  /**
+   * The run's limits, which determine whether its inbox is too full for the signal. If undefined, the limits that the
+   * run was started with apply.
+   */
   readonly limits: RunLimits | undefined;
   /** Reads the run's job. */
   job(): Promise<StoredQueueJob | undefined>;
@@ -88,8 +91,10 @@ async function start(store: RunStore, { id, signal, code }: StartingSignal): Pro
 
 /**
  * Replaces a finished run with a new run that receives `signal`. Returns true if it has done so, or if `signal` is a
- * repeat and needs no new run. Returns false if the run has changed meanwhile, for example because another sender has
- * replaced it. Any copies of signals that this call has posted are then ignored.
+ * repeat and needs no new run.
+ *
+ * Returns false if the run has changed meanwhile, for example because another sender has replaced it. This call may
+ * already have posted signals to the inbox for the new run. Readers of the inbox ignore them in that case.
  */
 async function replace(store: RunStore, job: StoredQueueJob, { signal, code }: StartingSignal): Promise<boolean> {
   const data = JSON.parse(job.data) as RunData;

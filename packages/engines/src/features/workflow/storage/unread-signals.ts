@@ -6,8 +6,8 @@ import { type Entry, type Message, messageKey } from './format.ts';
 const NAMES_SHOWN = 5;
 
 /**
- * Tracks which signals in a run's inbox the run has not received, according to its journal. Add the journal's entries
- * and the inbox's messages each in their stored order. The two may be interleaved in any way.
+ * Tracks which signals in a run's inbox the run has not received, according to its journal. Call `addEntry` in the
+ * order of the journal, and `addMessage` in the order of the inbox. Calls of the two methods may be interleaved.
  */
 export class UnreadSignals {
   #position = 0;
@@ -27,7 +27,7 @@ export class UnreadSignals {
     return this.#unread;
   }
 
-  /** Whether the inbox has this message, or one that it repeats. */
+  /** Whether a signal with the same `messageKey` has been added. `message` is then that signal or a repeat of it. */
   has(message: Message): boolean {
     return this.#keys.has(messageKey(message));
   }

@@ -32,7 +32,10 @@ export async function startAnyVersion(
   await store.starts.add([runJob(store.context, store.workflow, { id, version: ANY_VERSION, input }, options)]);
 }
 
-/** Returns this worker's version, or a higher one that only other running workers have. Never rejects. */
+/**
+ * Returns the newest version of a workflow. The candidates are this process's own `version` and the versions of the
+ * running workers. A worker's version is ignored if this process also has a function for it. Never rejects.
+ */
 export async function newestVersion({ context, name, version, functions }: Definition): Promise<number> {
   const running = await context.state(MissingVersions).versionsOf(name);
   return Math.max(version, ...running.filter((each) => !functions.has(each)));

@@ -9,7 +9,10 @@ import { queueOf } from '../storage/format.ts';
 const AGE_MIN_MS = 2000;
 /** Listing the workers takes a request for each process, so callers that poll share one list for this long. */
 const REUSE_MS = 1000;
-/** Like `REUSE_MS`, for `versionsOf`. It is longer, because every worker may call that method constantly. */
+/**
+ * How long `versionsOf` reuses a list of workers. It exceeds `REUSE_MS`, because every worker may call `versionsOf`
+ * constantly.
+ */
 const VERSIONS_REUSE_MS = 5000;
 
 export class MissingVersions {
@@ -30,13 +33,16 @@ export class MissingVersions {
     const canRun = ({ queue, versions }: QueueWorkerInfo): boolean =>
       queue === queueOf(workflow) && (version === 0 || versions?.includes(version) === true);
     if (workers === undefined || workers.some(canRun)) return run;
-    // A run that was started without the code has no version yet.
+    // Version 0 means that a process without the workflow's code has started the run, so it has no version yet.
     if (version === 0) return { ...run, error: `workflow ${workflow} has no worker: start one, or check the name` };
     const error = `no worker has version ${version} of workflow ${workflow}: start one that has it as its version, or in before`;
     return { ...run, error };
   }
 
-  /** Returns the versions that the running workers of a workflow have, as far as they can be listed. */
+  /**
+   * Returns the versions of a workflow that the running workers can execute. The result is empty if listing the workers
+   * fails.
+   */
   async versionsOf(workflow: string): Promise<number[]> {
     const workers = (await this.#workers(VERSIONS_REUSE_MS)) ?? [];
     return workers.flatMap(({ queue, versions = [] }) => (queue === queueOf(workflow) ? versions : []));

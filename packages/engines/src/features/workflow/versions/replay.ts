@@ -19,13 +19,13 @@ export interface WorkflowHistory {
   readonly format: number;
   /** The id of the run. */
   readonly id: string;
-  /** The version of the function that executed it. */
+  /** The version of the workflow function that executed the run. */
   readonly version: number;
   /** The input of the run, if it is plain JSON. Any other input is in the field `$input`. */
   readonly input?: unknown;
   /** Determines the results of `wf.random()`. */
   readonly seed?: string | undefined;
-  /** The entries, in order. */
+  /** The entries of the run's journal, oldest first. They record what has happened to the run and its calls. */
   readonly journal: readonly unknown[];
   /** What the function returned, if the run has completed. A failure or cancellation is recorded in `journal`. */
   readonly end?: unknown;
@@ -56,7 +56,10 @@ export function historyOf(
   ]);
 }
 
-/** Returns why the run could not continue or would end in another way, or undefined if the code matches. */
+/**
+ * Replays `history` with the workflow code in `definition`. Returns a description of the mismatch if that code could
+ * not continue the run, or would end it differently. Otherwise returns undefined.
+ */
 export async function mismatchOf(definition: Definition, history: WorkflowHistory): Promise<string | undefined> {
   const {
     format,
@@ -68,15 +71,16 @@ export async function mismatchOf(definition: Definition, history: WorkflowHistor
     end,
   } = WITHOUT_CODEC.unpack(structuredClone(history), ['input']);
   if (format > FORMAT) return 'it was written by a newer release of Quorate';
-  // Version 0 means that the run was started without the code and has not begun, so there is nothing to check.
+  // Version 0 means that a process without the workflow's code started the run, and that no worker has begun to execute
+  // it. So there is nothing to check.
   if (version === 0) return undefined;
   const run = definition.functions.get(version);
   if (run === undefined) return `it has version ${version}, which is neither the current version nor in before`;
   const entries = journal.map((entry) => unpackItem(WITHOUT_CODEC, entry as Entry, 'decode'));
   const host = new FunctionHost(definition.context.env);
   const begun = entries[0]?.kind === 'begun' ? entries[0] : undefined;
-  // The journal is empty, so there is nothing to compare. The input may not have passed through the schema yet, so the
-  // function must not be called with it.
+  // With an empty journal, a worker may not have applied the input schema yet, so the function must not be called with
+  // this input. Skipping the replay loses nothing, because there are no entries to compare.
   if (entries.length === 0 && end === undefined && definition.schema !== undefined) return undefined;
   const { acceptsNewOrder } = definition;
   const opening = { format, acceptsNewOrder, hasCrashed: false, id, seed: () => seed };

@@ -54,21 +54,23 @@ export interface ParentRun extends ClaimedRun {
 export class KeyDeadlock extends Error {}
 
 /**
- * The most children that one request adds, and the total length of their payloads. Workers can begin the first children
- * while the next request adds more.
+ * The limits of one request that adds children: `JOBS_MAX` for their number, and `LENGTH_MAX` for the total length of
+ * their payloads. Splitting the children lets workers begin the first ones while the next request adds more.
  */
 const JOBS_MAX = 200;
 const LENGTH_MAX = 2 ** 21;
 /** The most children whose jobs are read together. It limits the memory that their inputs and results take. */
 const CHECKED_AT_ONCE = 100;
 /**
- * The start delay of a child that is created only to be cancelled. It must not begin before the cancellation arrives.
+ * The start delay of a child that is created only to be cancelled. The delay keeps the child from starting before its
+ * cancellation arrives.
  */
 const HELD_MS = 365 * 86_400_000;
 
 /**
- * When a child reports its result, it tells its parent how long retention will keep the child's job. This is the
- * longest period that it promises, because other workers may have a lower `keepMs`.
+ * The upper limit on how long a child promises that its finished job will be kept. The child sends that promise to its
+ * parent with the result, as `keptUntilMs`. The limit is needed because another worker with a lower `keepMs` may delete
+ * the job sooner than this worker would.
  */
 const KEPT_MAX_MS = 60_000;
 
@@ -95,8 +97,8 @@ export class Children {
   }
 
   /**
-   * Starts children. The journal records a child as started only once its job exists. After a crash in between, the
-   * replay repeats the start.
+   * Starts children. It adds a child's job first, and then records the start in the journal. If the worker crashes
+   * between the two writes, the replay repeats the start.
    */
   async start(children: readonly NewChild[]): Promise<void> {
     const wanted = children.filter((child) => !child.isCancelled || this.#mayExist(child));
@@ -134,8 +136,9 @@ export class Children {
   }
 
   /**
-   * Looks for children that have ended without a message: their id already belonged to a finished run, or an operator
-   * has cancelled or deleted their job. Posts the missing results to this run's inbox.
+   * Looks for children that have ended without sending their result, and posts the missing results to this run's inbox.
+   * A child sends no result if its id already belonged to a finished run, or if an operator has cancelled or deleted
+   * its job.
    *
    * @param isOpen Whether the run is still waiting for a child.
    * @param all The children to check. By default, those that were started or cancelled under this claim.
@@ -155,9 +158,10 @@ export class Children {
   }
 
   /**
-   * Whether an earlier worker may have sent a request to add this child's job. That request may still arrive, so even
-   * the child of a cancelled call must be added and then cancelled. Always true for a run without a token (storage
-   * format 1), whose journal does not record those requests.
+   * Whether an earlier worker may have sent a request to add this child's job. Such a request may still reach the
+   * store. So if the child's call has been cancelled, this worker must still add the child, and then cancel it.
+   *
+   * Always true for a run without a token (storage format 1), because its journal does not record those requests.
    */
   #mayExist({ call, workflow }: Child): boolean {
     return this.#run.data.token === undefined || this.#run.journal.hasAnnounced(workflow, this.#idOf(call));
@@ -201,8 +205,8 @@ export class Children {
     if (this.#run.isOver) return;
     const retried = new Set(jobs.filter((_, index) => this.#isRetried(children[index]!)));
     const starts = await add(this.#run, this.#storeOf(workflow), { jobs, retried, proof }).catch((error: unknown) => {
-      // If the backend permanently refuses these jobs, no earlier worker can have added them either. So if all the
-      // calls are cancelled, the error is ignored, and does not block the parent's cancellation.
+      // Ignore a permanent refusal if all these children are cancelled, so that it does not block the parent's
+      // cancellation. No child is left running, because the backend would have refused an earlier worker's request too.
       if (!isLasting(error) || !children.every(({ isCancelled }) => isCancelled)) throw error;
     });
     if (starts === undefined)
@@ -217,7 +221,7 @@ export class Children {
     await Promise.all(children.map((child) => this.#record('waiting', child)));
   }
 
-  /** Whether the child had failed or was cancelled when this run was redriven, and must continue. */
+  /** Whether a redrive of this run must also redrive the child, because the child had failed or was cancelled. */
   #isRetried({ call, isCancelled }: NewChild): boolean {
     return !isCancelled && this.#run.journal.continued?.retried.has(workflowCallKey(call)) === true;
   }

@@ -2,9 +2,9 @@
  * Performs the writes of a run to its parent and its children, so that they stay consistent when a failover loses
  * recent writes.
  *
- * Each write carries a proof. The sender then adds a checkpoint to its own journal, and reads the write back. If the
- * write is there, any failover that loses it also loses the checkpoint. See
- * docs/internals/workflows.md#parents-and-children.
+ * Each write carries a proof, which names a record in the sender's journal. After the write, the sender adds a
+ * checkpoint to its own journal, and then reads the write back. If the sender finds the write, no failover can lose the
+ * write and keep the checkpoint. See docs/internals/workflows.md#parents-and-children.
  */
 import type { NewQueueJob, QueueOutcome, StoredQueueJob } from '../../../../ports/queue-store.ts';
 import type { EngineError } from '../../../../runtime/errors/engine-error.ts';
@@ -58,7 +58,7 @@ export async function post(run: Run, store: RunStore, id: string, message: Messa
 export interface Added {
   /** Set if a run with the child's id already exists, and has a different input. */
   readonly mismatch?: EngineError | undefined;
-  /** Set if the job is known to be this run's child, and not to have ended. */
+  /** True if the job is known to be an unfinished child of this run. */
   readonly isRunning?: boolean;
 }
 
@@ -70,9 +70,11 @@ interface Additions {
 }
 
 /**
- * Adds the jobs of children, and redrives those in `retried`. With a proof, it then writes a checkpoint, reads the jobs
- * back, and repeats what is missing. An existing child is replaced if it is an orphan: a failover has lost the parent's
- * record that started or redrove it.
+ * Adds the jobs of children, and redrives the children in `retried`.
+ *
+ * If `proof` is set, this then writes a checkpoint, reads the jobs back, and repeats any write that is missing. It also
+ * replaces any existing child that is an orphan. A child is an orphan if a failover has lost the parent's record that
+ * started or redrove it.
  */
 export async function add(run: Run, store: RunStore, { jobs, retried, proof }: Additions): Promise<Added[]> {
   const { journal } = run;
@@ -122,9 +124,11 @@ export async function add(run: Run, store: RunStore, { jobs, retried, proof }: A
 }
 
 /**
- * Whether the jobs that one request has added are still stored. A failover keeps all of them or none, so this reads
- * only the first. With queue shards, a failover can keep just some. Reading every job would not help there, because a
- * shard can fail over at any later time, independently of the parent's journal.
+ * Whether the jobs that one request has added are still stored. It reads only the first job, because a failover keeps
+ * all jobs of a request or none.
+ *
+ * A queue with shards is an exception: a failover can keep only some of the jobs. Reading every job would not help
+ * there, because a shard can fail over at any later time, independently of the parent's journal.
  */
 async function isRequestStored({ journal }: Run, store: RunStore, [first]: readonly NewQueueJob[]): Promise<boolean> {
   const found = await journal.persist(() => store.jobs([first!.id]));
@@ -135,8 +139,8 @@ async function isRequestStored({ journal }: Run, store: RunStore, [first]: reado
 export class Orphaned extends Error {}
 
 /**
- * Thrown if an orphaned child cannot be replaced yet, because it has not ended. The parent is then released, since the
- * child may be waiting for the worker slot that the parent occupies.
+ * Thrown if an orphaned child cannot be replaced yet, because it has not ended. The worker then releases the parent's
+ * job, because the child may be waiting for the worker slot that the parent occupies.
  */
 export class OrphanInTheWay extends Error {}
 
@@ -162,8 +166,8 @@ export async function checkParent({ journal, definition, store, jobId, data }: R
 }
 
 /**
- * Returns a release for the rest of a child's `delayMs`, or undefined if the child may run now. Reopening a job removes
- * its delay, so a reopened child can be claimed too early.
+ * Returns an outcome that releases a child's job until its `delayMs` has passed, or undefined if the child may run now.
+ * Reopening a job removes its delay, so a reopened child can be claimed too early.
  */
 export async function earlyRelease({ journal, definition, data }: Run): Promise<QueueOutcome | undefined> {
   const dueMs = data.parent?.dueMs;
@@ -173,7 +177,10 @@ export async function earlyRelease({ journal, definition, data }: Run): Promise<
   return { kind: 'release', delayMs, yieldsSlot: true, inboxSeen: journal.seen, follows: await journal.suspend() };
 }
 
-/** Ends an orphaned run as cancelled. The parent reopens it if it makes the call again. */
+/**
+ * Returns the outcome that ends an orphaned run as cancelled. If the parent starts this child again, it reopens the
+ * run's job.
+ */
 export function orphanOutcome({ definition: { context, name }, id }: Run): QueueOutcome {
   const failure = { state: 'cancelled', error: abortError('cancelled', name, id) } as const;
   return { kind: 'complete', result: failureText(context.values, failure), isAbandoned: true };
@@ -228,8 +235,8 @@ const reopen = (store: RunStore, { id, data: before }: StoredQueueJob, data: str
   store.request(() => store.port.reopen(store.queue, { id, before, data, version: JSON.parse(data).version }));
 
 /**
- * Cancels an orphaned child, and reopens its job with the payload of `job`. The orphan ends immediately if it has never
- * been claimed, and otherwise once a worker executes it. Returns false if it has not ended yet.
+ * Cancels an orphaned child, and reopens its job with the payload of `job`. An orphan that has never been claimed ends
+ * immediately. Any other orphan ends only when a worker executes it. Returns false if the orphan has not ended yet.
  */
 async function replace(store: RunStore, stored: StoredQueueJob, job: NewQueueJob, lost: Proof): Promise<boolean> {
   const { id, redrive } = JSON.parse(stored.data) as RunData;
@@ -241,8 +248,9 @@ async function replace(store: RunStore, stored: StoredQueueJob, job: NewQueueJob
     const now = await store.job(job.id);
     if (now?.data === stored.data && !isFinished(now)) return false;
   }
-  // If `redrive` is set, the failover has lost the parent's redrive of this child. The child keeps its journal, so
-  // redrive it again. Reuse the lost redrive's epoch, so that steps that may already have run keep their keys.
+  // If `redrive` is set, the child is an orphan because a failover has lost the parent's record of that redrive. Such a
+  // child must keep its journal, so it is redriven again instead of reopened. The new redrive reuses the lost one's
+  // epoch, so that steps that may already have run keep their step keys.
   if (redrive === undefined) await reopen(store, stored, job.data);
   else await redriveChild(store, stored, job.data, redrive, redrive.epoch);
   return true;

@@ -28,8 +28,8 @@ export class LostSenders {
   }
 
   /**
-   * Checks the proofs of the messages in a page of the inbox concurrently. Remembers each proof that names a journal
-   * record that a failover has lost.
+   * Checks the proofs of the messages in `records`, a page of the inbox. The checks run concurrently. If a failover has
+   * lost the journal record that a proof names, the proof is remembered for `haveSent()`.
    */
   async check(records: readonly string[], journalRead: Promise<unknown> | undefined): Promise<void> {
     const candidates = records.filter((record) => record.includes('"proof"'));

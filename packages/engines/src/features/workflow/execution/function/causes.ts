@@ -1,4 +1,7 @@
-/** Finds the failed calls whose errors are part of the error that a function throws. A redrive runs them again. */
+/**
+ * Finds the failed calls whose errors are part of the error that a workflow function throws. A redrive runs those calls
+ * again.
+ */
 import { fieldOf } from '@quorate/patterns/base';
 import type { WorkflowCauses } from '@quorate/patterns/workflow';
 
@@ -40,9 +43,10 @@ export class CallErrors {
   }
 
   /**
-   * Returns the outcome numbers of the failed calls whose error messages appear in `text`. A function may quote a
-   * message instead of wrapping the error. If several calls have the same message, only the latest counts, unless the
-   * function has collected errors, as in an `AggregateError`.
+   * Returns the outcome numbers of the failed calls whose error messages appear in `text`. A workflow function may
+   * quote a call's message instead of wrapping its error. If several calls have the same message, only the latest is
+   * returned. All are returned if `isCollected` is true, which means that the thrown error has a list of errors, like
+   * an `AggregateError`.
    */
   #quotedIn(text: string, isCollected: boolean): number[] {
     const quoted = [...this.#outcomes].filter(

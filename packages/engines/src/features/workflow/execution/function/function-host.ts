@@ -115,8 +115,8 @@ const never = (): Promise<never> => new Promise(ignore);
 const captureContext = (): Task['inContext'] => inThisAsyncContext((run) => run());
 
 /**
- * The number of turns in progress in this process. Turns of different runs can overlap, so the first installs the
- * promise hooks and the wrappers of races, and the last removes them.
+ * The number of turns in progress in this process. Turns of different runs can overlap. The first turn to begin
+ * installs the promise hooks, and wraps `Promise.race` and `Promise.any`. The last turn to end undoes both.
  */
 let turns = 0;
 let unwatch = ignore;
@@ -144,8 +144,10 @@ export class FunctionHost implements ScopeTarget {
    */
   isFinished = false;
   /**
-   * Returns the backend's time. `startFunction()` sets `nowMs`, `sendReply` and `observer`. A host that only runs
-   * `replay()` needs no clock and sends no replies.
+   * Returns the backend's time.
+   *
+   * `startFunction()` sets this field and the next two. A host that only runs `replay()` keeps their defaults, because
+   * it needs no clock and sends no replies.
    */
   nowMs: () => number = () => 0;
   sendReply: ScopeTarget['sendReply'] = never;
@@ -164,8 +166,8 @@ export class FunctionHost implements ScopeTarget {
   readonly #errors = new CallErrors();
   readonly #owner = new PromiseOwner((error) => this.#thrown.get(error as object) === true);
   /**
-   * How the function has ended. The kernel is told only after the turn, so that the effect does not depend on the order
-   * of the promise callbacks within the turn.
+   * How the function has ended. `kernel.ended()` is called only after the turn, so that the kernel's behaviour does not
+   * depend on the order of the promise callbacks within the turn.
    */
   #end: { readonly outcome: Outcome; readonly defect?: Defect | undefined } | undefined;
   readonly #races = (): WorkflowReplay['races'] | undefined => (this.#isInTurn ? this.kernel.races : undefined);
@@ -267,8 +269,9 @@ export class FunctionHost implements ScopeTarget {
   }
 
   /**
-   * Implements `wf.now()`. Inside a step, it returns the real time. A replay skips steps, so their use of `now()` and
-   * `random()` must not change the values that the function gets.
+   * Implements `wf.now()`. The workflow function gets the kernel's time, which is the same in every replay. Code inside
+   * a step gets the real time. A replay skips steps, so a step's calls of `now()` and `random()` must not affect the
+   * values that the function gets.
    */
   now(): number {
     return this.#isInTurn ? this.kernel.time(this.nowMs()) : this.nowMs();

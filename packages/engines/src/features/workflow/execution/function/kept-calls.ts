@@ -11,9 +11,9 @@ interface Run extends ClaimedRun {
 }
 
 /**
- * Returns the effects with those that start children last. In a redriven run, the result of a kept child is recorded as
- * soon as its effect is executed. If that effect came earlier, the child could win a race against a `receive` whose
- * signal is delivered by a later effect of the list.
+ * Returns a copy of `effects` in which the `spawn` effects, which start children, come last. In a redriven run,
+ * executing the `spawn` of a kept child records the child's result immediately. Without this order, the child could win
+ * a race against a `receive` whose signal is delivered by a later effect in the list.
  */
 export const spawnsLast = <Effect extends { readonly kind: string }>(effects: readonly Effect[]): Effect[] =>
   effects.toSorted((a, b) => Number(a.kind === 'spawn') - Number(b.kind === 'spawn'));

@@ -1,9 +1,9 @@
 /**
  * Stops a redriven run from reusing the result of a different call that has the same name and occurrence.
  *
- * A call that was made after a failure may belong to a `catch` block, and the journal does not show that. So the
- * present code first replays the journal of the failed run, to find the stack trace of each kept call. If the redriven
- * function then makes that call from another place in the code, the run is stuck.
+ * A call that was made after a failure may belong to a `catch` block, and the journal does not show that. So the worker
+ * first replays the failed run's journal with the current workflow code, to find the stack trace of each kept call. If
+ * the redriven function then makes that call from another place in the code, the run becomes stuck.
  */
 import { describeWorkflowCall, type WorkflowCallId, workflowCallKey } from '@quorate/patterns/workflow';
 import { invalid } from '../../../../runtime/errors/engine-error.ts';
@@ -30,8 +30,10 @@ function placeInCode(): string {
 
 /**
  * Returns an observer that throws if a redriven function makes a kept call from another place in the code than before.
- * It would otherwise get the result of a different call with the same name. Only calls that may have followed a failure
- * are checked, and the result is undefined if there are none.
+ * The function would otherwise get the result of a different call with the same name.
+ *
+ * The observer checks only the calls that the function may have made in response to a failure, as in a `catch` block.
+ * If there are no such calls, the result is undefined.
  *
  * @param origins Maps the key of each kept call to the entries of the earlier journal that has its outcome. Calls whose
  * outcomes have already been reused are left out.
@@ -41,8 +43,9 @@ export async function keptPlacesOf(
   replay: (entries: readonly Entry[], observer: CallObserver) => Promise<unknown>,
 ): Promise<CallObserver | undefined> {
   /**
-   * The kept calls that may have followed a failure, by key. `place` is the call's stack trace. It is missing if the
-   * present code does not make the call when it replays the failed journal.
+   * The kept calls that the function may have made in response to a failure, by `workflowCallKey`. `place` is the
+   * call's stack trace. `place` is missing if the current workflow code does not make the call during the replay of the
+   * failed run's journal.
    */
   const late = new Map<string, { readonly place?: string; readonly cause?: string | undefined }>();
   const places = new Map<string, string>();
@@ -64,8 +67,8 @@ export async function keptPlacesOf(
   if (late.size === 0) return undefined;
   const made = new Set<string>();
   const visited = new Set<string>();
-  // Whether the redriven function has not made the call `key` yet, but has made another call from the same place in the
-  // code. The function is then in an earlier iteration of a loop. So a kept call that followed `key` in the failed run
+  // Detects an earlier iteration of a loop. It returns true if the redriven function has not made the call `key` yet,
+  // but has made another call from the same place in the code. A kept call that followed `key` in the failed run then
   // belongs to a later iteration, and must not be reused now.
   const isStillToCome = (key: string): boolean =>
     places.has(key) && !made.has(key) && visited.values().some((place) => place.startsWith(places.get(key)!));

@@ -11,8 +11,8 @@ import type { Entry, Note } from '../../storage/format.ts';
 const originals = new WeakMap<object, unknown>();
 
 /**
- * Like `errorDetailsOf`, and remembers `thrown` as the original of the details. If `thrown` came from `copyToThrow`,
- * the original of that copy is remembered instead.
+ * Converts `thrown` with `errorDetailsOf`, and remembers that the details came from `thrown`. If `thrown` is a copy
+ * from `copyToThrow`, it remembers the originally thrown value instead of the copy.
  */
 export function detailsOfThrown(thrown: unknown): ErrorDetails {
   const details = errorDetailsOf(thrown);
@@ -21,7 +21,8 @@ export function detailsOfThrown(thrown: unknown): ErrorDetails {
 }
 
 /**
- * Like `errorFromDetails`, and links the new error to its original. A failed call throws this copy into the function.
+ * Rebuilds an error with `errorFromDetails`, and remembers the originally thrown value for that copy too. A failed `wf`
+ * call throws the copy into the workflow function.
  */
 export function copyToThrow(details: ErrorDetails): Error {
   const copy = errorFromDetails(details);

@@ -1,4 +1,7 @@
-/** Builds the `wf` of a workflow function. It validates the arguments of calls, and passes them on as tasks. */
+/**
+ * Builds the `wf` object of a workflow function. Its methods validate their arguments, and pass each call to a
+ * `ScopeTarget`.
+ */
 import { ANY, guardMethods, type Refuse, rejects, throws } from '@quorate/patterns/base';
 import type { WorkflowCall } from '@quorate/patterns/workflow';
 import { invalid, shown } from '../../../../runtime/errors/engine-error.ts';
@@ -89,7 +92,7 @@ export interface ChildSpec {
 
 /** The callbacks through which a branch of `wf.race()` notifies one of its calls that has not ended. */
 export interface BranchCall {
-  /** Called when the branch has lost a race, or is awaited again. */
+  /** Called when the workflow function stops awaiting the branch, as after a lost race, or starts to await it again. */
   review(): void;
   /** Called when the branch is cancelled. */
   stop(): void;
@@ -114,8 +117,8 @@ export class Branch {
   }
 
   /**
-   * Whether the outcomes of the branch's calls are wanted. True after a cancellation too, because the branch's function
-   * still needs the outcomes of its cleanup calls.
+   * Whether the workflow function still waits for this branch's calls. False if this branch or an enclosing one has
+   * lost its `wf.race()`. True for a cancelled branch, which still awaits its cleanup calls.
    */
   get isAwaited(): boolean {
     return this.#isCancelled || (this.#isAwaited && this.#parent?.isAwaited !== false);
@@ -143,10 +146,14 @@ export class Branch {
 }
 
 /**
- * Receives the calls that a function makes through `wf`. An invalid call is a defect, because every replay repeats it.
+ * Receives the calls that a workflow function makes through `wf`. It treats an invalid call as a defect of the
+ * workflow, because every replay would repeat that call.
  */
 export interface ScopeTarget {
-  /** @param validate Throws if the arguments are invalid. */
+  /**
+   * Registers a call, such as a step or a sleep, and returns the promise of its outcome. `validate` returns the call's
+   * arguments, or throws if they are invalid.
+   */
   call(
     type: WorkflowCall['type'],
     name: string,
@@ -158,7 +165,7 @@ export interface ScopeTarget {
   now(): number;
   random(): number;
   patched(name: string): boolean;
-  /** @param validate Returns the input, or throws if it is invalid. */
+  /** Implements `wf.restart()`. `validate` returns the next generation's input, or throws if that input is invalid. */
   requestRestart(validate: () => unknown): Promise<never>;
   sendReply(replyTo: string, outcome: Outcome, name: string): Promise<void>;
   /**

@@ -26,8 +26,8 @@ import { OpenWaits } from './open-waits.ts';
 import { persist } from './persist.ts';
 
 /**
- * Whether an entry counts towards `entriesMax`. Entries that only show a step as running, or as waiting for a limit, do
- * not.
+ * Whether an entry counts towards `entriesMax`. An entry does not count if it only records that a step is running or is
+ * waiting for a limit.
  */
 const isCounted = (entry: Entry): boolean =>
   entry.kind !== 'running' && !(entry.kind === 'waiting' && workflowTraitsOf(entry.call).hasLimits);
@@ -51,7 +51,7 @@ export class JournalReader {
    * The journal's `begun` entry, if it has one. It precedes all calls, and has the start time or the validated input.
    */
   begun: (Entry & { readonly kind: 'begun' }) | undefined;
-  /** What the run's redrives have kept of its journal. Undefined if it has not been redriven. */
+  /** The entries to replay and the call outcomes to reuse after a redrive. Undefined if the run was never redriven. */
   continued: ContinuedJournal<ErrorDetails> | undefined;
   /** The kind of the last entry that was not `running`. */
   lastKind: Entry['kind'] | undefined;
@@ -72,8 +72,9 @@ export class JournalReader {
   protected readonly errors: WrittenErrors = new WrittenErrors();
   protected readonly waits: OpenWaits = new OpenWaits();
   /**
-   * How many records of the inbox this worker had read when it last wrote to the journal. The store accepted that write
-   * only because it had those records, so a failover that keeps the write also keeps them.
+   * The number of inbox records that this worker had read at its last write to the journal. The store accepted that
+   * write only because the stored inbox had those records. So if the write survives a failover, those inbox records
+   * survive too.
    */
   protected proven: number;
   /** Whether the last read of the inbox showed that the signal queue had no signal left to relay to this run. */

@@ -1,9 +1,11 @@
 /**
- * Writes the journal of a claimed run, in order, and retries what fails. The kernel gets an entry once it is durable.
+ * Writes the journal of a claimed run, in order, and retries failed writes. The kernel gets an entry once it is
+ * durable.
  *
- * A failover can lose the last writes but keep the claim. So each write names the record before it and the last message
- * that was read, and the store refuses it unless it has both. A replica has a prefix of all writes, so a record that is
- * stored also proves that everything its writer had read is stored. See docs/internals/workflows.md#failovers.
+ * A failover can lose the last writes but keep the claim. So the store accepts a write only if it still has the
+ * previous journal record and the last message that the writer has read. A failover never keeps a write but loses an
+ * earlier one. A stored record therefore proves that everything its writer had read is stored too. See
+ * docs/internals/workflows.md#failovers.
  */
 
 import { continuedJournal } from '@quorate/patterns/workflow';
@@ -43,7 +45,10 @@ export const claimLost = (): EngineError => new EngineError('lease-lost', 'this 
  */
 const PROOF_MAX_LENGTH = 2000;
 
-/** The longest journal record that is stored with the release of its run, instead of in a request of its own. */
+/**
+ * The maximum length of a journal record that is sent in the request that releases the run. A longer record needs a
+ * separate request.
+ */
 const CARRIED_MAX_LENGTH = 2048;
 
 /** The entries that say that the function has ended. */
@@ -55,9 +60,10 @@ interface OpenRecord {
   length: number;
   closesInbox: boolean;
   /**
-   * Set if the record has entries that a signal from a transaction could have prevented: the timeout of a `receive`, or
-   * the end of a sleep while a `receive` is open. `untilMs` is the latest deadline of those calls. `seen` is how many
-   * records of the inbox had been read when the first such entry was added.
+   * Set if the record says that a `receive` has timed out, or that a sleep has ended while a `receive` was waiting. A
+   * signal that a transaction committed before the deadline must be received first, so `#checkTimeout` looks for one.
+   * `untilMs` is the latest deadline of those calls. `seen` is how many records of the inbox had been read when the
+   * first such entry was added.
    */
   timeout: { readonly untilMs: number; readonly seen: number } | undefined;
 }
@@ -141,8 +147,10 @@ export class Journal extends JournalReader {
 
   /**
    * Passes entries to the kernel before they are durable, and returns the write that will store them. The caller must
-   * pass that write to `send`, or include it in the settlement that ends the claim. Returns undefined, and does
-   * nothing, if the entries are too long or the inbox has had new records since the last write. Use `append` then.
+   * pass that write to `send`, or include it in the settlement that ends the claim.
+   *
+   * Returns undefined, and does nothing, if the record would exceed `CARRIED_MAX_LENGTH` or the inbox has had new
+   * records since the last write. In that case, the caller must use `append`.
    *
    * The entries must deliver no outcome to the workflow function, and no other write may be in flight.
    */
@@ -158,7 +166,10 @@ export class Journal extends JournalReader {
     return this.#tail;
   }
 
-  /** Records that these children are about to be added, so that `terminate()` finds them whenever it is called. */
+  /**
+   * Writes a `starting` note for each child. Call this before adding the children's jobs, so that `terminate()` can
+   * find every child in the journal, even one that is still being added.
+   */
   async announce(children: readonly ChildRun[]): Promise<void> {
     const atMs = this.#nowMs;
     await Promise.all(
@@ -167,8 +178,8 @@ export class Journal extends JournalReader {
   }
 
   /**
-   * Prepares the release of a waiting run, with a checkpoint if it has read messages since its last write. Returns the
-   * `follows` of the settlement: the minimum length of the stored journal.
+   * Prepares the release of a waiting run. Writes a checkpoint if the run has read messages since its last write.
+   * Returns the `follows` of the settlement: the minimum length of the stored journal.
    */
   async suspend(): Promise<ListLengths> {
     if (this.seen > this.proven) await this.checkpoint();

@@ -2,7 +2,9 @@ import { byteLength } from '../../../../runtime/values/size.ts';
 
 /** Tracks how much of a run's journal or inbox the worker has read or written. */
 export class ListState {
-  /** The position after the last known record. `last` is the text of that record. */
+  /**
+   * The position after the last record that the worker has read or written. The field `last` has that record's text.
+   */
   length: number;
   last: string | undefined;
   /** The number of entries or messages, and their size. */

@@ -8,9 +8,9 @@ import type { HeldJob } from '../../../queue/worker/attempt.ts';
 import type { Records } from '../../storage/run-batches.ts';
 
 /**
- * How long after a claim's response has arrived its copy of the inbox may be used. A run that waits longer for a worker
- * slot reads its inbox from the store, because it may have been cancelled meanwhile. The copy of the journal needs no
- * limit, because only the claim's holder can change the journal.
+ * The longest time for which the inbox data in a claim's response is used, counted from the response's arrival. If a
+ * run waits longer for a worker slot, the worker reads the inbox from the store, because a cancellation may have
+ * arrived meanwhile. The journal data needs no such limit, because only the claim's holder can change the journal.
  */
 const WAIT_MAX_MS = 20;
 

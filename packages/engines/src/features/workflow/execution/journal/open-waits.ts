@@ -1,6 +1,6 @@
 /**
- * Tracks the open sleeps and receives of a run, to recognise the entries that record a timeout. Before one is written,
- * the journal checks that no signal from a transaction was committed before the deadline.
+ * Tracks a run's unfinished sleeps and `wf.receive()` calls, to recognise the journal entries that record a timeout.
+ * Before the journal writes such an entry, it checks that no transaction committed a signal before the deadline.
  */
 import { type WorkflowCallId, workflowCallKey, workflowTraitsOf } from '@quorate/patterns/workflow';
 import type { Entry } from '../../storage/format.ts';
@@ -17,8 +17,8 @@ export class OpenWaits {
   }
 
   /**
-   * Returns the deadline of a receive that times out with this entry, or of a sleep that ends while a receive is open.
-   * Returns undefined for any other entry.
+   * Returns the deadline of the call that `entry` ends, if that call is a `wf.receive()` that has timed out, or a sleep
+   * that has ended while a `wf.receive()` is waiting. Returns undefined for any other entry.
    */
   deadlinePassedBy(entry: Entry): number | undefined {
     if (!('call' in entry) || entry.kind !== 'done' || entry.message !== undefined) return undefined;

@@ -29,8 +29,8 @@ export const isLasting = (error: unknown): boolean =>
   !isFull(error) && (isTooLarge(error, LARGE_BYTES) || (isEngineError(error) && error.code === 'invalid-argument'));
 
 /**
- * Retries a request until this worker stops executing the run, or `isLasting` holds for the error. Giving up sooner
- * would only make another claim repeat the steps that have not been recorded.
+ * Retries a request until it succeeds, this worker stops executing the run, or the error is permanent (`isLasting`).
+ * Giving up sooner would not help: the next worker to claim the run would repeat the steps that have not been recorded.
  */
 export function persist<T>(run: Run, send: () => Promise<T>, sizeBytes: number = 0): Promise<T> {
   const { context, name } = run.definition;
@@ -40,8 +40,8 @@ export function persist<T>(run: Run, send: () => Promise<T>, sizeBytes: number =
     retryIf: (error) => {
       if (run.isOver || context.shutdown.closed.aborted || error instanceof Postponed) return false;
       if (isLasting(error)) {
-        // `isDenied` holds for a small write that was refused without a known reason. The database user's privileges
-        // may be changing just now, so retry such a write for `DENIED_MS` before giving up.
+        // `isLasting` counts a refusal without a known reason as "too large". If the write is small (`isDenied`), the
+        // cause may instead be a brief change of the database user's privileges. So retry such a write for `DENIED_MS`.
         const now = context.env.clock.monotonic();
         refusedAt ??= now;
         if (!isDenied(error, sizeBytes) || now - refusedAt >= DENIED_MS) return false;
@@ -56,7 +56,7 @@ export function persist<T>(run: Run, send: () => Promise<T>, sizeBytes: number =
 
 /**
  * Like {@link persist}, for a write to a parent or a child. Throws `Postponed` if the backend is full or denies access.
- * That frees the slot for the worker's other runs, which may not need the refused kind of write.
+ * The worker then releases this run and has room for other runs, whose writes the backend may still accept.
  */
 export const persistOrPostpone = <T>(run: Run, send: () => Promise<T>): Promise<T> =>
   persist(run, () =>

@@ -21,13 +21,13 @@ const NativePromise = /* @__PURE__ */ (() => (async () => {})().constructor as P
 const RESOLVED = /* @__PURE__ */ NativePromise.resolve();
 const links = /* @__PURE__ */ promiseField<Link>();
 /**
- * Maps a resolving function of a combinator, such as `Promise.race()`, to the members whose `then()` was passed that
- * function.
+ * The members of each race. A combinator, such as `Promise.race()`, passes the same resolving function to the `then()`
+ * of every member, so that function is the map's key.
  */
 const rivals = new WeakMap<object, Link[]>();
 /**
- * The link of the promise whose `constructor` was read last. That read comes from an `await`, unless a combinator calls
- * the promise's `then()` next.
+ * The `Link` that tracks the promise whose `constructor` was read last. That read comes from an `await`, unless a
+ * combinator calls the promise's `then()` next.
  */
 let lastRead: Link | undefined;
 /**
@@ -71,8 +71,9 @@ const isResolver = (callback: unknown): callback is Callback =>
   /^function ?\(\) \{\s*\[native code\]\s*\}$/.test(Function.prototype.toString.call(callback));
 
 /**
- * Counts `lastRead`, the promise whose `constructor` was read last, as awaited by the workflow function. An `await`
- * reads that property, and no combinator's `then()` has followed the read. Also call this at the end of each turn.
+ * Counts the promise in `lastRead` as awaited by the workflow function. Call it once it is clear that an `await` has
+ * read that promise's `constructor`, because no combinator's `then()` has followed the read. Also call it at the end of
+ * each turn.
  */
 export function countAwait(): void {
   lastRead?.addUser();
@@ -144,8 +145,8 @@ function attach<T>(promise: Promise<T>, link: Link): Promise<T> {
 }
 
 /**
- * Starts to track how the workflow function uses `promise`, and reports that to `origin`. Returns `promise`. The
- * process never sees its rejection as unhandled.
+ * Starts to track how the workflow function uses `promise`, and reports each use to `origin`. Returns `promise`. If the
+ * promise rejects, that never counts as an unhandled rejection.
  */
 export const follow = <T>(promise: Promise<T>, origin: Origin): Promise<T> => attach(promise, new Link([], origin));
 

@@ -1,6 +1,7 @@
 /**
- * Attaches a value to a promise, as a `WeakMap` would. The promise hooks do that for every promise of a workflow
- * function, and a private field costs a fraction of an entry in a `WeakMap`, also for the garbage collector.
+ * Attaches a value to a promise, as a `WeakMap` would, but in a private field. The promise hooks attach a value to
+ * every promise of a workflow function, so the cost matters. A private field is much cheaper than a `WeakMap` entry,
+ * both to set and to garbage-collect.
  */
 
 export interface PromiseField<T> {

@@ -1,10 +1,11 @@
 /**
- * Tracks the dependencies between the promises of a workflow function, which show the calls that it still waits for.
+ * Tracks the dependencies between the promises of a workflow function. The dependencies show which `wf` calls the
+ * function is still waiting for.
  */
 
 /**
- * The callbacks of the producer of a tracked promise, which is a `wf` call, a branch of `wf.race()` or an async
- * function. They tell the producer how its promise, and those derived from it, are used.
+ * Callbacks that tell the producer of a promise how that promise, and those derived from it, are used. The producer is
+ * a `wf` call, a branch of `wf.race()` or an async function.
  */
 export interface Origin {
   setAwaited?(isAwaited: boolean): void;
@@ -29,8 +30,9 @@ export class Link {
    */
   adopters = 0;
   /**
-   * True from a read of the promise's `then` property until the next microtask. User code calls `then()` within that
-   * time. The runtime calls it only afterwards, when it resolves another promise with this one.
+   * True from a read of the promise's `then` property until the next microtask. The flag identifies the caller of
+   * `then()`. User code calls `then()` right after reading the property, so the flag is still true. When the JavaScript
+   * runtime resolves another promise with this one, it calls `then()` in a later microtask, so the flag is false.
    */
   isThenRead = false;
   readonly isCancellable: boolean;
@@ -46,7 +48,10 @@ export class Link {
    */
   #users: number | undefined;
   #isSettled = false;
-  /** Whether this promise comes from a `then()` through which a member joined a race, and another member has won. */
+  /**
+   * Whether this promise has lost a race. A race calls `then()` on each member, and so derives one promise from each.
+   * When one member wins, the promises derived from the others have lost.
+   */
   #hasLost = false;
 
   constructor(sources: readonly Link[], origin?: Origin) {
@@ -57,13 +62,17 @@ export class Link {
   }
 
   /**
-   * Whether the function waits for this promise. An unused promise counts as awaited, because its `await` may follow.
+   * Whether the workflow function waits for this promise. A promise that has not been used yet counts as awaited,
+   * because the function may still await it.
    */
   get #isAwaited(): boolean {
     return !this.#isSettled && (this.#users === undefined ? !this.#hasLost : this.#users > 0);
   }
 
-  /** Whether nothing awaits this promise or derives from it, and it is the only user of its sources. */
+  /**
+   * Whether this promise has never been awaited or had a promise derived from it, and none of its sources has another
+   * user (see `#users`).
+   */
   get isDeadEnd(): boolean {
     return this.#users === undefined && this.#sources.every((source) => source.#users! <= 1);
   }

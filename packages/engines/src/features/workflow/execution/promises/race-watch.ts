@@ -12,8 +12,8 @@ type Races = () => WorkflowReplay['races'] | undefined;
 const NAMES = ['race', 'any'] as const;
 
 /**
- * Identifies the workflow function whose code is running, because the turns of different runs overlap. Undefined in a
- * browser, which has no `AsyncLocalStorage`.
+ * Identifies the workflow function whose code is running. A plain variable would not do, because the promise callbacks
+ * of different runs interleave. Undefined in a browser, which has no `AsyncLocalStorage`.
  */
 let context: AsyncLocalStorage<Races | undefined> | undefined;
 
@@ -33,8 +33,8 @@ export const canWrapRaces = (): boolean =>
   NAMES.every((name) => Object.getOwnPropertyDescriptor(Promise, name)?.writable === true);
 
 /**
- * Wraps `Promise.race` and `Promise.any`, so that each member from workflow code is passed through `follow`. Returns a
- * function that removes the wrappers.
+ * Wraps `Promise.race` and `Promise.any`. When workflow code calls one of them, each element of its argument is first
+ * passed through `follow`. Returns a function that removes the wrappers.
  */
 export function wrapRaces(follow: (member: unknown) => unknown): () => void {
   function* followAll(members: Iterable<unknown>): Iterable<unknown> {

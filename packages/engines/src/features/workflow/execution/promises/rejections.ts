@@ -1,17 +1,20 @@
 /**
- * Keeps the rejections that workflow code leaves unhandled from ending the process. A replay would repeat them, so one
- * run would end every worker in turn.
+ * Keeps the rejections that workflow code leaves unhandled from ending the process. A replay would repeat such a
+ * rejection, so one run would crash one worker after another.
  *
- * Workflow code runs only during turns. While one lasts, promise hooks give a handler to each promise that this code
- * creates, including those of its async functions. That does not change when any callback runs. The
- * application's other promises are not touched.
+ * Workflow code runs only during turns. During a turn, promise hooks add a rejection handler to each promise that this
+ * code creates, including those of its async functions. The added handlers do not affect the timing of any callback.
+ * The application's other promises are not touched.
  *
- * Bun and Deno have no promise hooks. Deno has an event for unhandled rejections, which is cancelled for the errors
- * that calls have thrown.
+ * Bun and Deno have no promise hooks. Deno has an event for unhandled rejections instead. This module cancels that
+ * event if the error comes from a call such as `wf.step()`.
  */
 import { promiseField } from './promise-field.ts';
 
-/** The most unhandled rejections that one function keeps. Only the first is reported. */
+/**
+ * The maximum number of rejections that `PromiseOwner.unhandled` holds. Only the earliest rejection that remains
+ * unhandled is reported.
+ */
 const REJECTIONS_MAX = 100;
 
 /** `HOOKS.init` checks the free stack space each time workflow code has created this many promises in one microtask. */
@@ -33,12 +36,14 @@ export class PromiseOwner {
   onOverflow: (() => void) | undefined;
   readonly #isExpected: (error: unknown) => boolean;
 
-  /** @param isExpected Whether an error is not worth reporting. */
+  /** @param isExpected Returns true for the errors that are left out of `unhandled`, and so are never reported. */
   constructor(isExpected: (error: unknown) => boolean) {
     this.#isExpected = isExpected;
   }
 
-  /** Calls workflow code. {@link watchPromises} must be in effect. */
+  /**
+   * Calls workflow code, and tracks the promises that it creates. Enable the hooks with {@link watchPromises} first.
+   */
   run(code: () => void): void {
     current = stopHooks && this;
     try {
@@ -64,8 +69,8 @@ let stopHooks: (() => void) | undefined;
 const thrownByCalls = new WeakSet<object>();
 
 /**
- * Marks an error that a call throws into its function. Deno has no promise hooks, so its `unhandledrejection` listener
- * recognises the error by this mark.
+ * Marks an error with which a call such as `wf.step()` rejects in the workflow function. Deno has no promise hooks, so
+ * there the listener `excuseThrown` uses this mark to keep the error from ending the process.
  */
 export const markThrown = (error: Error): void => void thrownByCalls.add(error);
 
@@ -74,8 +79,8 @@ function excuseThrown(event: { readonly reason: unknown; preventDefault(): void 
 }
 
 /**
- * Whether a value is a built-in promise, and not of a subclass, as some SDKs return. On a subclass, the native `then`
- * calls the subclass's constructor, which may throw.
+ * Whether a value is a built-in promise. Returns false for an instance of a `Promise` subclass, which some SDKs return.
+ * On such an instance, the native `then` calls the subclass's constructor, which may throw.
  */
 export const isPlainPromise = (value: unknown): value is Promise<unknown> =>
   value instanceof Promise && Object.getPrototypeOf(value) === Promise.prototype;

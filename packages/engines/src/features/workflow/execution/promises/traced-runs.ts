@@ -10,9 +10,11 @@ import type { WorkflowReplay } from '@quorate/patterns/workflow';
 import { invalid } from '../../../../runtime/errors/engine-error.ts';
 
 /**
- * The name of an internal patch, as for `wf.patched()`. The Quorate version that wrote storage format 2 delayed some
- * `await`s, which could reorder concurrent calls with one name. This patch in a journal shows that that version made no
- * such calls in the run, so `CallOrder` need not check their order.
+ * The name of an internal patch, like those of `wf.patched()`. If a run's journal has this patch, `CallOrder` skips its
+ * checks.
+ *
+ * The release that wrote storage format 2 delayed some `await`s, which could reorder concurrent calls with the same
+ * name. The patch records that this run made no such calls under that release, so the checks are unnecessary.
  */
 const NATIVE_ORDER = 'quorate/native-order';
 
@@ -29,8 +31,8 @@ interface Made {
 }
 
 /**
- * Holds the latest `wf` call in the current async context. Code after an `await` inherits the value, so the running
- * code is certain to come after that call.
+ * Holds the latest `wf` call in the current async context. Code after an `await` inherits the value. So the call stored
+ * here always precedes the code that reads it, however the promise callbacks are ordered.
  */
 let lastCall: AsyncLocalStorage<Made> | undefined;
 
@@ -42,7 +44,7 @@ export class CallOrder {
   /** The last call of each name in this turn. */
   #turn = new Map<string, Made>();
 
-  /** @param isNew Whether no worker has executed anything of the run. */
+  /** @param isNew True if no worker has executed any part of the run before. */
   constructor(kernel: Kernel, isNew: boolean) {
     this.#kernel = kernel;
     this.#isNew = isNew;
@@ -67,9 +69,9 @@ export class CallOrder {
     if (namesake === undefined) return;
     for (let earlier = made.previous; earlier !== undefined; earlier = earlier.previous)
       if (earlier === namesake) return;
-    // Two concurrent calls have the same name. Their order is safe if the Quorate version that wrote format 2 cannot
-    // have run this turn: the run is new, or the turn follows an outcome that this worker has recorded. The patch
-    // `NATIVE_ORDER` records that for later replays.
+    // Two concurrent calls have the same name. That is safe if the release that wrote format 2 cannot have run this
+    // turn. This holds if the run is new, or if the function has already replayed its whole journal. In that case, add
+    // the patch `NATIVE_ORDER`, so that later replays skip this check.
     if ((this.#isNew || this.#kernel.hasCaughtUp) && this.#kernel.patched(NATIVE_ORDER)) return;
     throw invalid(
       'concurrent parts of the function make this call, and the release that started the run may have numbered them in another order, which would swap their results. If each part awaits the same things before the call, set acceptsNewOrder on the workflow. Otherwise make the calls in the order of the timeline, without an await between them. Then redrive the run',

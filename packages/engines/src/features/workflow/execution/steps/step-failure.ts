@@ -26,7 +26,10 @@ const DEFERRED_MAX_MS = 86_400_000;
  */
 const DEFERRED_FRACTION = 0.05;
 const DEFERRED_MIN_MS = 10;
-/** How many errors of a `cause` chain are inspected. ORMs and `retry()` wrap the error that matters. */
+/**
+ * How many errors of a `cause` chain are checked for a conflict or an outage. ORMs and `retry()` wrap the original
+ * error in errors of their own.
+ */
 const CAUSES_MAX = 4;
 
 export interface FailedAttempt {

@@ -21,9 +21,9 @@ import { linesOf, type Stage, StepLines, type WaitingStep } from './step-lines.t
 const WAIT = new Operation('workflow.wait');
 
 /**
- * A step can reach its turn in a line and still find no free semaphore permit. It then tries again after this fraction
- * of the time that it has waited. It must poll, because a step that got its permit without waiting in the line wakes no
- * other step when it ends.
+ * A step's polling delay for a semaphore permit, as a fraction of the time it has waited. Even when its turn has come,
+ * the permit may be held by a step that never joined the line. Such a holder wakes no waiting step when it releases the
+ * permit.
  */
 const POLL_FRACTION = 0.05;
 const POLL_MIN_MS = 100;
@@ -85,7 +85,7 @@ export class StepGate {
   /** The number of steps whose limits are being checked. */
   #checks = 0;
   #hasStepsInLine = false;
-  /** Resolves when the attempts that have ended have released their permits and left their lines. */
+  /** Resolves once all finished attempts have released their permits and left their lines. */
   #released: Promise<void> | undefined;
   /** When an attempt with limits last ended. */
   #endedAtMs: number | undefined;
@@ -115,7 +115,7 @@ export class StepGate {
     return typeof verdict === 'object' ? verdict : undefined;
   }
 
-  /** Removes the tickets of a step that will not run from their lines. */
+  /** Removes a step's tickets from their lines. Call this for a step that will not run. */
   abandon(call: WorkflowCallId): Promise<void> {
     return this.#lines.leave(this.#stepOf(call));
   }
@@ -137,7 +137,8 @@ export class StepGate {
   async #check(limits: WorkflowLimitOptions, { call, blockedAtMs }: GatedStep): Promise<Admission | Refusal> {
     const { context, name: workflow } = this.#run.definition;
     const { rateLimit, concurrencyKey: key, concurrentMax: size } = limits;
-    // The names are hashed, because the name of a lease has no room for both a workflow's and a step's.
+    // `name` becomes part of a lease's name, whose length is limited. The workflow's name and the step's name together
+    // could exceed that limit, so they are hashed.
     const name = key === undefined ? `workflow-step/${fingerprintOf([workflow, call.name])}` : `workflow-key/${key}`;
     const [step, lines] = [this.#stepOf(call), linesOf(name, limits)];
     const join = (rest: typeof lines): Promise<Refusal> =>
@@ -170,8 +171,8 @@ export class StepGate {
     if (usage?.taken === false) {
       await permit?.[Symbol.asyncDispose]();
       const rest = lines.slice(lines.findLastIndex(({ stage }) => stages.includes(stage)) + 1);
-      // `leastMs` is the minimum retry delay. A high rate limit has a tiny `retryAfterMs`, so all woken steps would
-      // otherwise retry for each single token.
+      // `leastMs` is the minimum retry delay. A high rate limit has a tiny `retryAfterMs`. Without a minimum, all the
+      // steps that poll the limit would retry each time it allows one more attempt.
       const leastMs = Math.min(POLL_MIN_MS, POLL_FRACTION * rateLimit!.windowMs);
       return rest.length > 0 ? join(rest) : Math.max(leastMs, usage.retryAfterMs);
     }
@@ -213,8 +214,8 @@ export class StepGate {
   }
 
   /**
-   * Sets a timer after which the steps that wait in lines check their tickets again. A ticket can wake only a suspended
-   * run, so an executing run must poll.
+   * Sets a timer after which the steps that wait in lines check their tickets again. When a ticket gets a slot, its run
+   * is woken only if the run is suspended. So an executing run must poll.
    */
   #watchLines(): void {
     this.#stopWatching?.();
@@ -232,8 +233,8 @@ export class StepGate {
       },
     );
     this.#stopWatching = () => resolve(timer[Symbol.dispose]());
-    // An attempt of this run has just ended, so the freed slot probably goes to another step of this run. Keep the
-    // claim until the timer fires, because releasing the run would only delay that step.
+    // An attempt of this run has just freed its slot in a line, which probably goes to another step of this run. Keep
+    // the claim until the timer fires, because releasing the run would only delay that step.
     if (this.#endedAtMs !== undefined && quietMs < LINGER_MS) this.#track(promise);
   }
 }

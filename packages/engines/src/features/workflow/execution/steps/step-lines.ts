@@ -18,14 +18,14 @@ export type Stage = (typeof STAGES)[number];
 export type WaitingStep = readonly [workflow: string, jobId: string, callKey: string];
 
 /**
- * The time allowed for waking a waiting step. A rate limit's line has as many slots as the limit admits steps in this
- * time, so that enough steps are awake to use the whole rate.
+ * The time that waking a waiting step is assumed to take. A rate limit's line has one slot for each step that the limit
+ * admits in this time. So enough steps are awake, or being woken, to use the whole rate.
  */
 const WAKE_MS = 300;
 /**
- * Once a step's ticket has a slot in a line, the line checks after a delay whether the step still needs the ticket.
- * `WOKEN_CHECK_MS` is that delay in the step's last line, where the step is woken. `WAITING_CHECK_MS` is the delay in
- * an earlier line, where the step moves on to wait in the next one.
+ * The delays after which a line checks whether a step whose ticket has a slot still needs that ticket. A step may have
+ * to pass several lines (see `linesOf`). `WOKEN_CHECK_MS` is the longest delay in its last line, where a slot wakes the
+ * step. `WAITING_CHECK_MS` applies in earlier lines, where a slot only admits the step to the next line.
  */
 const WOKEN_CHECK_MS = 1000;
 const WAITING_CHECK_MS = 10_000;
@@ -58,8 +58,9 @@ export class StepLines extends WaitLines<WaitingStep, Stage> {
   constructor(context: Context<unknown>) {
     const stores = context.state(RunStores);
     /**
-     * Wakes a step's run by ending the delay of its job. Returns false if the run is executing, because its job cannot
-     * be changed then. That run may still suspend without having seen that its ticket has a slot.
+     * Wakes a step's run by ending the delay of its job. Returns false if the run is executing, because a running job
+     * cannot be changed. Such a run may miss the wake-up: it can suspend without having seen that its ticket has a
+     * slot.
      */
     const wake = async ([workflow, jobId]: WaitingStep): Promise<boolean> => {
       const store = stores.of(workflow);

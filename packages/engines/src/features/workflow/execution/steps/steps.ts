@@ -32,7 +32,7 @@ const CONFLICTS_MAX = 10;
 /** After a workflow function has returned, its run waits at most this long for a cancelled step to stop. */
 const DETACHED_MS = 5000;
 
-/** What an attempt needs of its run. */
+/** The state and methods of a run that a `StepAttempt` uses. */
 export interface StepRun extends GatedRun {
   readonly journal: Pick<Journal, 'records' | 'epochOf'>;
   readonly caller: Caller;
@@ -305,7 +305,7 @@ export class StepAttempt implements HandlerRun {
     return (value) => void (this.#hasEnded || chunks.add(value));
   }
 
-  /** The key of the step that a compensation undoes, or the id of the child. */
+  /** Identifies the work that a compensation undoes: the step's idempotency key, or the child's run id. */
   get #undone(): string {
     const { type } = this.#task;
     const call = { ...this.#request.call, type };
@@ -384,7 +384,8 @@ export class StepAttempt implements HandlerRun {
   }
 
   async #reserve(): Promise<Reservation> {
-    // A callback can outlive its timeout, and the run may have been suspended since.
+    // A transaction's callback can keep running after its attempt has timed out. It must not reserve a journal position
+    // in that case, because the run may have been suspended meanwhile.
     if (this.#hasEnded) throw this.#interruption!.reason;
     const reservation = await this.#run.reserve(this.#request.call);
     if (this.#hasEnded) {
