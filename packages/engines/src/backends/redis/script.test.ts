@@ -1,25 +1,14 @@
+import { execFileSync } from 'node:child_process';
 import { globSync, readFileSync } from 'node:fs';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { selecting } from './database.ts';
-import * as original from './script.ts';
-
-const { luaOf } = original;
+import { luaOf } from './script.ts';
 
 /** Returns the text of every script that the backend defines. */
-async function allScripts(): Promise<string[]> {
-  const texts = [selecting(1)];
-  const scriptOf: typeof original.scriptOf = (...parts) => {
-    texts.push(luaOf(...parts));
-    return original.scriptOf(...parts);
-  };
-  vi.resetModules();
-  vi.doMock('./script.ts', () => ({ luaOf, scriptOf, orderedScriptOf: scriptOf }));
-  onTestFinished(() => {
-    vi.doUnmock('./script.ts');
-    vi.resetModules();
-  });
-  await import('./redis.ts');
-  return texts;
+function allScripts(): string[] {
+  const program = `${import.meta.dirname}/print-scripts.fixture.ts`;
+  const printed = execFileSync(process.execPath, [program], { encoding: 'utf8', maxBuffer: 2 ** 26 });
+  return [selecting(1), ...JSON.parse(printed)];
 }
 
 /** Returns the upper-case names that a script uses before it declares them. Redis reports one only when it is reached. */
@@ -48,8 +37,8 @@ test('a constant that is missing or declared too late is found', () => {
   ]);
 });
 
-test('every Lua file is part of a script, and every script has the constants that it uses', async () => {
-  const scripts = await allScripts();
+test('every Lua file is part of a script, and every script has the constants that it uses', () => {
+  const scripts = allScripts();
   const files = globSync(`${import.meta.dirname}/**/*.lua`);
   const isUsed = (file: string): boolean => scripts.some((text) => text.includes(luaOf(readFileSync(file, 'utf8'))));
   expect(files).not.toEqual([]);
