@@ -72,7 +72,10 @@ export const indexEntryOf = ({ id, seq, added, stage, terms, ending }: Job): Job
 
 const NO_KEYS: readonly string[] = [];
 
-/** The keys of a job in the index of terms. */
+/**
+ * Returns the job's keys in the search index of workflow runs: one for its phase, and one for each search term, such as
+ * a tag. A job that is not indexed has none.
+ */
 export const termKeys = (job: Job | undefined): readonly string[] =>
   job?.terms === undefined ? NO_KEYS : keysOf(indexEntryOf(job));
 

@@ -72,11 +72,11 @@ ${ifDue(place, '0')}, ${keyConcurrentMax === 1 ? turn : ifDue(turn, 'null')}`;
 }
 
 /**
- * The size that `sizeOfJob` counts for the SQL text around one job's string values. `LIMIT_BYTES` is the extra size for
- * a job with a `waitMaxMs`. `sizeOfJob` measures in bytes of values, and each such byte takes two hexadecimal digits in
- * the statement. So each constant is half the maximum length of the SQL text that it stands for.
+ * The SQL overhead of one inserted row. It is half the maximum length of that SQL, because `sizeOfJob` counts bytes
+ * before hexadecimal encoding doubles them.
  */
 const ROW_BYTES = 298;
+/** What a job with `waitMaxMs` adds to `ROW_BYTES`. */
 const LIMIT_BYTES = 32;
 
 export const sizeOfJob = (table: JobTable, job: NewQueueJob): number =>

@@ -101,7 +101,10 @@ export class Batch<Tx> {
     });
   }
 
-  /** Stops waiting for a job to join. The job may have ended without joining, for example because of its rate limit. */
+  /**
+   * Stops waiting for the job at `position`, because it has joined the batch or has ended early, for example at a rate
+   * limit. The batch handler starts once no job is awaited.
+   */
   leave(position: number): void {
     if (this.#awaited.delete(position) && this.#awaited.size === 0) this.#full.resolve();
   }

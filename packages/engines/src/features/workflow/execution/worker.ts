@@ -94,9 +94,9 @@ function runWorker(
     const outcome = await runClaim(definition, claim, data.id, () => new Activation(state, claim, data).run(run));
     if (outcome?.kind !== 'complete') return outcome;
     if (data.deadline !== undefined) await store.timers.remove(claim.job);
-    // Callers of `result()` are notified when a job completes. With a `payloadDigest`, the notification can include the
-    // result, because the digest tells those callers which run has completed. That works only if the job's payload is
-    // unique, so a run without a random `token` gets no digest.
+    // With a `payloadDigest`, the notification to the callers of `result()` includes the result. Runs can reuse an id,
+    // so those callers identify their run by the digest. Only the random `token` makes a payload unique, so a run
+    // without one gets no digest.
     const isAnnounced = outcome.isAbandoned !== true && data.token !== undefined;
     return isAnnounced ? { ...outcome, payloadDigest: payloadDigestOf(claim.job.data) } : outcome;
   };

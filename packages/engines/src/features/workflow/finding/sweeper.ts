@@ -38,9 +38,9 @@ export class RunSweeper implements Sweeper {
 
   async sweep(keepMs: number): Promise<void> {
     const { clock } = this.#store.context.env;
-    // While `isActive` is false, the store deletes runs by age alone, which is safe only until a child run expires.
-    // This workflow had no child runs at the time `#childlessAt`, so no child can expire before
-    // `#childlessAt + keepMs`. The sweeper becomes active again halfway to that time.
+    // While the sweeper is inactive, the store deletes runs by age, and could delete a child that its parent still
+    // needs. No run was a child at `#childlessAt`, so none is old enough before `#childlessAt + keepMs`. The sweeper
+    // becomes active again halfway to that time, as a safety margin.
     this.isActive = clock.monotonic() >= this.#childlessAt + keepMs / 2;
     if (clock.monotonic() < this.dueAt) return;
     try {

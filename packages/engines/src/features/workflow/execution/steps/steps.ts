@@ -251,7 +251,7 @@ export class StepAttempt implements HandlerRun {
     this.#run.checkClaim();
     if (this.#interruption !== undefined) throw this.#interruption.reason;
     const callback = (this.#isCompensation ? this.#task.compensate : this.#task.work)!;
-    // A reply runs no code of the application, so it is not described to the `around` hook.
+    // Skip the `around` hook for a step that only sends the reply to a workflow request: it runs no application code.
     const describe = this.#task.type === 'reply' ? undefined : () => this.#describe();
     if (this.#task.type === 'transaction') return invoke(describe, () => this.#transact(callback));
     return this.#checked(
