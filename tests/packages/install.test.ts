@@ -214,7 +214,7 @@ describe('on Node.js', () => {
     await once(lab.stdout, 'data');
     for (const file of ['index.html', 'index.js', 'live.html', 'live.js', 'style.css', 'worker.js', 'licenses.txt'])
       expect((await fetch(`http://127.0.0.1:${port}/${file}`)).status, file).toBe(200);
-    expect(readdirSync(project.path('node_modules/quorate/packages/lab/dist'))).toEqual(['site']);
+    expect(readdirSync(project.path('node_modules/quorate/packages/lab'))).toEqual(['README.md']);
   });
 });
 

@@ -18,7 +18,7 @@ export interface Job {
   readonly added: number;
   /** When a waiting job may run, when a running job's claim expires, or when a finished job finished. */
   readonly due: number;
-  /** The length of the payload. */
+  /** The length of the payload's string. */
   readonly size: number;
   /** The length of the result, once the job has one. */
   readonly resultSize?: number | undefined;

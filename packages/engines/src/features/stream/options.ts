@@ -224,7 +224,7 @@ export interface ConsumeSettings {
   readonly isInternal: boolean;
   /**
    * Whether the `Coordinator` option `around` wraps the handler. It is false for the built-in handlers of triggers and
-   * `wf.waitFor()`. A trigger applies `around` only to the application's function.
+   * `wf.waitFor()`. A trigger calls the hook itself, around the callback that the application passed to the trigger.
    */
   readonly isWrapped: boolean;
   readonly from: StreamStart | OwnedStart | undefined;

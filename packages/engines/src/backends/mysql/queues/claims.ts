@@ -63,7 +63,10 @@ function keepsSlot(settlement: QueueSettlement): boolean {
   return settlement.kind === 'release' && !(settlement.yieldsSlot === true && settlement.delayMs > 0);
 }
 
-/** Selects `columns` from the jobs of these claims that meet `where`. The condition can use the column `claim`. */
+/**
+ * Selects `columns` from each job that `claims` names, if the job meets `where`. In `where`, `claim` is the claim id
+ * that the caller passed, and `last_claim` is the one stored in the job.
+ */
 function selectClaims(
   table: JobTable,
   columns: string,

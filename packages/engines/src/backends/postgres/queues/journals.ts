@@ -107,10 +107,10 @@ export class PostgresJournals {
   /**
    * Appends a journal record in an application's transaction. Returns whether it was stored.
    *
-   * The write requires that the previous journal record and the message `lastRead` exist. Above `read committed`, the
-   * transaction cannot see records written after its snapshot. This method then looks for both records on another
-   * connection, and repeats the write without the check. A failover cannot lose the records in between, because a
-   * failover would also end the transaction.
+   * The write checks that the previous journal record and the inbox message `lastRead` exist. Above `read committed`,
+   * that check fails if either was written after the transaction's snapshot. In that case, this method looks for both
+   * on another connection. If they exist, it repeats the write without the check. That is safe, because a failover
+   * that lost them after the lookup would also abort the transaction.
    */
   async appendWithin(query: Query, queue: string, write: JournalWrite, idleMaxMs: number): Promise<boolean> {
     const { queueJob } = this.#tables;
