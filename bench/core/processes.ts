@@ -5,7 +5,8 @@ import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { killOnExit } from '../cleanup.ts';
 
-export const quorateScript: string = fileURLToPath(new URL('../../packages/quorate/bin/quorate.js', import.meta.url));
+/** The bundled command, as users run it. `npm run bench` builds it. */
+export const quorateScript: string = fileURLToPath(new URL('../../tools/test/bundled-command.js', import.meta.url));
 
 export function findProgram(name: string): string | undefined {
   const folders = (process.env['PATH'] ?? '').split(delimiter);

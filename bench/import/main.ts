@@ -81,7 +81,6 @@ export async function benchImport(
     print(`bench: unknown group ${unknown}; choose from ${Object.keys(GROUPS).join(', ')}`);
     return 2;
   }
-  execFileSync(process.execPath, ['tools/build/main.js', '--package'], { cwd: ROOT, stdio: 'inherit' });
   const figures: Figure[] = [];
   for (const [name, { programs, ...target }] of Object.entries(GROUPS)) {
     if (only.length > 0 && !only.includes(name)) continue;
