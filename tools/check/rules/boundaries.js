@@ -106,8 +106,8 @@ function sourceOf(exported, subpath) {
 }
 
 /**
- * Published code may use only the dependencies of the root manifest. Tests, tools and benchmarks may use its development
- * dependencies and their own. An example may use only `quorate` and what its own package.json declares.
+ * Published code may use only the dependencies of the root manifest. Tests, tools and benchmarks may use its
+ * development dependencies and their own. An example may use only `quorate` and what its own package.json declares.
  *
  * @param {Repo} repo
  * @param {string} path

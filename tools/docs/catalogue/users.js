@@ -131,7 +131,7 @@ class Patterns {
     return names.flatMap((name) => this.#declared(target, name));
   }
 
-  /** Returns the module of the patterns package that a specifier names. @param {string} path @param {string} specifier */
+  /** Resolves a specifier, if it names a module of the patterns. @param {string} path @param {string} specifier */
   #targetOf(path, specifier) {
     const family = /^@quorate\/patterns\/(.+)$/.exec(specifier)?.[1];
     const target = family === undefined ? posix.join(posix.dirname(path), specifier) : `${PATTERNS}${family}/index.ts`;

@@ -11,7 +11,7 @@ function allScripts(): string[] {
   return [selecting(1), ...JSON.parse(printed)];
 }
 
-/** Returns the upper-case names that a script uses before it declares them. Redis reports one only when it is reached. */
+/** Returns the upper-case names that a script uses before declaring them. Redis reports one only on reaching it. */
 function undeclaredIn(script: string): string[] {
   const code = script.replace(/'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"/g, '');
   const declared = new Set(['KEYS', 'ARGV']);
