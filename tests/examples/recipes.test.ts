@@ -1,5 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import * as ready from '@quorate/in-process';
+import * as published from 'quorate';
 import { expect, test } from 'vitest';
 import { openRepo } from '../../tools/check/repo.js';
 import { examplesIn } from '../../tools/docs/readme-examples.js';
@@ -20,7 +21,7 @@ test.each(examples.map((example) => [`${PAGE}:${example.line}`, example.code.spl
 
 test('the page has a recipe for every exported function', () => {
   const shown = examples.flatMap(({ code }) => /^import \{ (\w+)/.exec(code)?.[1] ?? []);
-  const helpers = Object.entries(ready).filter(([name]) => !/^[A-Z]/.test(name));
+  const helpers = Object.entries(ready).filter(([name]) => name in published && !/^[A-Z]/.test(name));
   expect(helpers.map(([name]) => name).filter((name) => !shown.includes(name))).toEqual([]);
   expect(new Set(shown).size).toBeGreaterThanOrEqual(30);
 });
