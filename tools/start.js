@@ -4,6 +4,9 @@ import { subscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { enableCompileCache, flushCompileCache } from 'node:module';
 
+// Extra CA certificates slow the start of every process, and the shop connects to no other host.
+if (!process.argv.some((arg) => arg.startsWith('--app'))) delete process.env['NODE_EXTRA_CA_CERTS'];
+
 // Each of the six processes would strip the types of the same files. Two processes do it once, into a shared cache.
 process.env['NODE_COMPILE_CACHE'] ??= enableCompileCache().directory ?? '';
 const features = fork(new URL(import.meta.resolve('@quorate/cli/commands/dashboard/dashboard-command')));
