@@ -17,7 +17,7 @@ test.skipIf(release === undefined)('a cluster of the last release is upgraded on
 
   const written: string[] = [];
   /** Writes through every member, and checks that each has all the writes so far. */
-  async function exercise(usesRanges: boolean): Promise<void> {
+  async function exercise(): Promise<void> {
     for (const endpoint of cluster.endpoints) {
       await using client = await connect(endpoint);
       const value = `${written.length}`.padStart(2, '0');
@@ -26,31 +26,29 @@ test.skipIf(release === undefined)('a cluster of the last release is upgraded on
       const { kvs } = await client.range({ prefix: 'keys/' });
       expect(kvs.map((kv) => toText(kv.value))).toEqual(written);
       expect((await client.cluster.health()).stores.map(({ store }) => store)).toContain('kv');
-      if (!usesRanges) continue;
       await client.add('visits');
       await vi.waitFor(() => client.kv().set(['keys', value], value), PATIENCE);
     }
   }
 
-  /** The command `drain` is newer than the last release, whose members would skip it. */
+  /** `drain` needs the newest protocol version on every member. The last release has that version too. */
   async function drains(): Promise<boolean> {
     await using client = await connect(cluster.endpoints[0]!);
     const draining = client.drain({ kind: 'lease-grant', id: 0, ttlSeconds: 60 });
     return draining.then(Boolean, (error) => (error.code === 'wrong-protocol' ? false : Promise.reject(error)));
   }
 
-  // The old cluster still has format 1. It moves to the newest while old and new members run together.
-  await exercise(false);
+  await exercise();
   for (const node of cluster.nodes) {
     node.child!.kill('SIGTERM');
     expect(await cluster.exitOf(node)).toBe(0);
     cluster.spawn(node);
     for (const each of cluster.nodes) await untilReady(each);
-    await exercise(true);
-    await expect.poll(drains, PATIENCE).toBe(node === cluster.nodes.at(-1));
+    await exercise();
+    await expect.poll(drains, PATIENCE).toBe(true);
   }
 
   await using client = await connect({ endpoints: [...cluster.endpoints] });
-  expect(toText((await client.get('visits'))!.value)).toBe('9');
-  expect(await client.kv().count({ prefix: ['keys'] })).toBe(9);
+  expect(toText((await client.get('visits'))!.value)).toBe('12');
+  expect(await client.kv().count({ prefix: ['keys'] })).toBe(12);
 });

@@ -19,7 +19,7 @@ const SUBPATHS = repo.paths.flatMap((path) => {
 /** Globals that these packages use only if they exist. The test realms do not define them. */
 const OPTIONAL: Record<string, readonly string[]> = {
   SuppressedError: ['@quorate/cluster', '@quorate/scenarios'],
-  process: ['@quorate/sim/world', '@quorate/scenarios'],
+  process: ['@quorate/sim/world', '@quorate/scenarios', '@quorate/patterns/resilience', '@quorate/in-process'],
   // Every browser has these.
   AbortSignal: ['@quorate/cluster/kv/testing'],
   ReadableStream: ['@quorate/cluster', '@quorate/scenarios'],
@@ -27,8 +27,16 @@ const OPTIONAL: Record<string, readonly string[]> = {
   crypto: ['@quorate/in-process'],
   performance: ['@quorate/in-process'],
   setTimeout: ['@quorate/in-process'],
-  // The simulator replaces the global clocks and random number generators with stubs while it runs.
-  globalThis: ['@quorate/sim/world', '@quorate/scenarios'],
+  globalThis: [
+    // The simulator replaces the global clocks and random number generators with stubs while it runs.
+    '@quorate/sim/world',
+    '@quorate/scenarios',
+    // `callListener` reports a listener's error with `process.emitWarning` or `reportError`.
+    '@quorate/patterns/base',
+    '@quorate/in-process',
+    '@quorate/cluster/client',
+    '@quorate/cluster/node',
+  ],
 };
 
 /** Browser globals that the examples pass to patterns. */

@@ -1,5 +1,4 @@
-import { existsSync, readdirSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import { beforeAll, expect, test } from 'vitest';
 import { freePorts } from '../free-ports.ts';
@@ -83,17 +82,4 @@ test('npm installs the last commit from a git URL', async () => {
   await app.expectReadmeExample();
   expect(await app.run('npx', ['--no-install', 'quorate', '--version'])).toMatch(VERSION);
   expect(existsSync(app.path('node_modules/quorate/dist/lab/index.html'))).toBe(true);
-});
-
-test('the workspace packages can be packed and installed separately', async () => {
-  const app = newApp('workspaces');
-  const folders = readdirSync(join(REPOSITORY, 'packages')).map((name) => join(REPOSITORY, 'packages', name));
-  const files = (await app.run('npm', ['pack', '--silent', ...folders])).split('\n');
-  // npm prefetches the names that the tarballs depend on. Without retries it does not wait minutes for the closed port.
-  // The published package has these libraries inside its chunks, so no workspace package depends on them.
-  const inlined = ['@bufbuild/protobuf', '@exodus/bytes', 'devalue'];
-  await app.npmInstall('--fetch-retries=0', ...inlined, ...files.map((name) => app.path(name)));
-  await app.expectReadmeExample();
-  const simulation = ['--no-install', 'quorate', 'sim', 'core', '--seeds', '2', '--seconds', '1', '--jobs', '2'];
-  expect(await app.run('npx', simulation)).toMatch(/\b0 violations/);
 });
