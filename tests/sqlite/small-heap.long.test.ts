@@ -1,13 +1,16 @@
 import { execFile } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
+import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
+import { ROOT } from '../../tools/build/entries.js';
 import { newPath } from './database.fixture.ts';
 
-const PROGRAM = fileURLToPath(new URL('small-heap.mjs', import.meta.url));
+const PROGRAM = readFileSync(new URL('small-heap.mjs', import.meta.url), 'utf8');
 
 test('caches, actors and pending calls stay within a heap of 64 MiB', { timeout: 120_000 }, async () => {
-  const { stdout } = await promisify(execFile)(process.execPath, ['--max-old-space-size=64', PROGRAM, newPath()]);
+  // At the root, `quorate` is the package's bundle. Loading the sources instead would take 15 MiB more of the heap.
+  const args = ['--max-old-space-size=64', '--input-type=module', '--eval', PROGRAM, newPath()];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: ROOT });
   const burst = ['accepted', 'overloaded'];
   expect(JSON.parse(stdout)).toEqual({
     add: burst,

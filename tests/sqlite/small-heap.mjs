@@ -1,9 +1,9 @@
 /** Run with a heap of 64 MiB and the path of a database. Each part handles more data than that, with default options. */
-import { sqlite } from '@quorate/engines/sqlite';
 import { cached } from 'quorate';
 import { defineActor, startActors } from 'quorate/actors';
+import { sqlite } from 'quorate/engines/sqlite';
 
-const shared = sqlite(process.argv[2], { onWarning() {} });
+const shared = sqlite(process.argv.at(-1), { onWarning() {} });
 await shared.prepare();
 const text = (length) => Buffer.alloc(length, 'x').toString();
 const reasonOf = (call) =>
