@@ -156,8 +156,9 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
     options: WorkflowSignalOptions<Tx> = {},
   ): Promise<unknown> {
     this.jobId(id);
-    const isDelivered = await this.#sender.signal(id, name, value, options);
-    return options.ifRunning ? isDelivered : undefined;
+    // An `await` here would keep `value` in memory, even for the calls of a burst that are refused as `overloaded`.
+    const sent = this.#sender.signal(id, name, value, options);
+    return sent.then((isDelivered) => (options.ifRunning ? isDelivered : undefined));
   }
 
   /**
