@@ -218,6 +218,12 @@ export function openInstance(site: Site, codec?: Codec): { readonly shared: Coor
   };
 }
 
+/** A server's tests share one database, which refuses plain values once it has recorded a codec. */
+async function forgetCodec(site: Site): Promise<void> {
+  await using instance = openInstance(site);
+  await instance.shared.admin.forgetCodec();
+}
+
 const TYPED = {
   at: new Date(5),
   count: 2n ** 64n,
@@ -234,6 +240,8 @@ export function describeValues(backend: ContractBackend): void {
   const trip = (carrier: Carrier, writeWith?: Codec, readWith?: Codec): Promise<void> =>
     backend.run(undefined, async (site) => {
       const name = `values${++trips}`;
+      await using cleanup = new AsyncDisposableStack();
+      if (readWith !== undefined) cleanup.defer(() => forgetCodec(site));
       await using writer = openInstance(site, writeWith);
       await using reader = openInstance(site, readWith);
       await carrier.store(writer.shared, name, TYPED);
