@@ -4,8 +4,8 @@ import { rolldown } from 'rolldown';
 import { ROOT } from './entries.js';
 
 /**
- * Bundles a module and everything it imports for a browser. Throws if an import cannot be
- * resolved, which includes all `node:` modules.
+ * Bundles a module and everything it imports for a browser. Throws if an import cannot be resolved, which includes all
+ * `node:` modules.
  *
  * @param {string} code TypeScript source.
  * @param {{ readonly minify?: boolean, readonly from?: string }} [options] `from` is the directory from which imports

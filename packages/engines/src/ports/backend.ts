@@ -304,8 +304,8 @@ export interface Backend<Tx = never> extends DueWork {
    */
   checkDurable?(): Promise<void> | undefined;
   /**
-   * Notes that the application has declared a feature, so that `prepare()` rejects if the server cannot hold it. Returns
-   * that error if it is already known. Sends no request.
+   * Notes that the application has declared a feature, so that `prepare()` rejects if the server cannot hold it.
+   * Returns that error if it is already known. Sends no request.
    */
   declareUse?(use: BackendUse): Error | undefined;
   /**

@@ -251,7 +251,9 @@ export interface StoredQueueJob extends ClaimedQueueJob {
   readonly index?: JobIndexEntry | undefined;
 }
 
-/** Selects and orders the jobs of a finished state. Times are whole milliseconds from 0 to 2^47, as in `finishedAtMs`. */
+/**
+ * Selects and orders the jobs of a finished state. Times are whole milliseconds from 0 to 2^47, as in `finishedAtMs`.
+ */
 export interface FinishRange {
   /** The jobs have finished at this time or later. */
   readonly sinceMs?: number | undefined;

@@ -73,8 +73,8 @@ export interface SyncTransactions<Tx> {
 /**
  * Returns the result of an application's callback, and throws `invalid-argument` if it is a promise.
  *
- * @param mayWrite Whether the callback has the connection. The rest of its work then runs after the rollback, and commits
- * by itself, so the outcome is unknown.
+ * @param mayWrite Whether the callback has the connection. The rest of its work then runs after the rollback, and
+ * commits by itself, so the outcome is unknown.
  */
 export function expectSynchronous<T>(what: string, result: T, mayWrite: boolean = true): T {
   if (typeof fieldOf(result, 'then') !== 'function') return result;

@@ -1,4 +1,6 @@
-/** The part of the Node.js environment that has no I/O, so that its users do not load the code for sockets and files. */
+/**
+ * The part of the Node.js environment that has no I/O, so that its users do not load the code for sockets and files.
+ */
 import type { Env } from '../env.ts';
 import { NodeRandom } from './random.ts';
 import { checkSuspend, NodeClock, NodeEventLoop } from './time/clock.ts';

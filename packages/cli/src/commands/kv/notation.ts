@@ -28,7 +28,9 @@ function numberOf(text: string): unknown {
   throw new Error(`${JSON.stringify(text)} is not a number`);
 }
 
-/** A number counts milliseconds since the Unix epoch. Other text must be what `formatValue` prints, or have an offset. */
+/**
+ * A number counts milliseconds since the Unix epoch. Other text must be what `formatValue` prints, or have an offset.
+ */
 function dateOf(content: string | number): Date {
   const isPrinted = typeof content === 'number' || new Date(content).toJSON() === content;
   const date = isPrinted ? new Date(content) : parseTime(content);

@@ -98,7 +98,9 @@ export const isServerError = (error: unknown): boolean => typeof Object(error).s
 /** A full disk or table, a shutdown, or a killed connection. */
 const OUTAGES = new Set<unknown>([1021, 1053, 1114, 1927]);
 
-/** Classifies an error that the application's own statement may have thrown. `fatal` means that the connection broke. */
+/**
+ * Classifies an error that the application's own statement may have thrown. `fatal` means that the connection broke.
+ */
 export function faultOf(error: unknown): 'conflict' | 'outage' | undefined {
   if (isConflict(error)) return 'conflict';
   return OUTAGES.has(errnoOf(error)) || Object(error).fatal === true ? 'outage' : undefined;

@@ -31,7 +31,9 @@ const PAUSE_PER_CALL_MS = 1;
 const PAUSE_MAX_MS = 10;
 /** The commit of the application's transaction cannot be observed, so workers are woken after each of these delays. */
 const AFTER_TRANSACTION_MS: readonly number[] = [5, 40, 200];
-/** A write that began before a listener's registration does not notify it. So the listener looks again after this time. */
+/**
+ * A write that began before a listener's registration does not notify it. So the listener looks again after this time.
+ */
 const REGISTERED_RECHECK_MS = 100;
 
 export interface WakeupOptions {
@@ -101,7 +103,10 @@ export class Wakeups {
     void this.#send(`now ${topic}`, topic, [0], endings);
   }
 
-  /** Returns the parameters for a write that is its own transaction, and has a `notifiedColumn`. Call `wrote` afterwards. */
+  /**
+   * Returns the parameters for a write that is its own transaction, and has a `notifiedColumn`. Call `wrote`
+   * afterwards.
+   */
   parametersFor(topic: string, endings?: string): NotificationParameters {
     const mayNotify = this.#options.tables.asyncCommit === ASYNC_COMMIT && !this.#pending.has(`now ${topic}`);
     return [mayNotify ? (this.#listener?.channel ?? '') : null, notificationOf(payloadOf(topic), endings)];

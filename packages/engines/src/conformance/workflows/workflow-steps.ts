@@ -47,7 +47,8 @@ export const workflowStepCases: readonly EngineCase[] = [
     );
     calls.work(QUICK);
     await rateLimit.acquire();
-    // The step at the head of the line sleeps until the next token, which is later than the others look at their places.
+    // The step at the head of the line sleeps until the next token, which is later than the others look at their
+    // places.
     const hasHead = async (): Promise<boolean> => {
       const { jobs } = await client.shared.backend.queues!.list(`workflow/${queue.name}`, 'delayed', 10);
       return jobs.some(({ runAtMs = 0, addedAtMs }) => runAtMs - addedAtMs > 900_000);

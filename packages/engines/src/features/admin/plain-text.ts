@@ -1,4 +1,7 @@
-/** Keeps `shared.admin` from storing plain text. It reads the codec's record for each value, because a tool may be older. */
+/**
+ * Keeps `shared.admin` from storing plain text. It reads the codec's record for each value, because a tool may be
+ * older.
+ */
 import type { Context } from '../../runtime/context.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { CodecUse } from '../../runtime/values/codec-use.ts';

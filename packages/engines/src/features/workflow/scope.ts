@@ -135,7 +135,9 @@ export interface WorkflowReceiveOptions extends WorkflowCallOptions {
 export interface WorkflowWaitOptions<E = unknown> extends WorkflowCallOptions {
   /** The key of the event. */
   readonly key: string;
-  /** Returns whether an event of that key matches. It must be synchronous, and have no effects. By default all match. */
+  /**
+   * Returns whether an event of that key matches. It must be synchronous, and have no effects. By default all match.
+   */
   readonly when?: ((event: StreamEvent<E>) => unknown) | undefined;
   /** Resolves with undefined if no event has matched after this many milliseconds. Unlimited by default. */
   readonly timeoutMs?: number | undefined;

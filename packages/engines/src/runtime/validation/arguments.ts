@@ -146,8 +146,8 @@ export function knownOptions<O extends object>(call: string, options: O, known: 
 }
 
 /**
- * Refuses an inherited option that selects where data is stored. Earlier releases ignored it, so honouring it would hide
- * existing data.
+ * Refuses an inherited option that selects where data is stored. Earlier releases ignored it, so honouring it would
+ * hide existing data.
  */
 export function refuseInherited<O extends object>(options: O, name: keyof O & string): void {
   if (options[name] === undefined || name in { ...options }) return;

@@ -1,4 +1,6 @@
-/** A large claim on PostgreSQL is one row, and leaves the rows of its jobs untouched. They must still act as running. */
+/**
+ * A large claim on PostgreSQL is one row, and leaves the rows of its jobs untouched. They must still act as running.
+ */
 import type { QueueStore } from '@quorate/engines';
 import { type PostgresClient, postgres } from '@quorate/engines/postgres';
 import type pg from 'pg';

@@ -36,7 +36,9 @@ let lastRead: Link | undefined;
  */
 let isNative = false;
 
-/** Throws if the global `Promise` is frozen, or is an implementation whose callbacks could run after a turn has ended. */
+/**
+ * Throws if the global `Promise` is frozen, or is an implementation whose callbacks could run after a turn has ended.
+ */
 export function checkPromise(): void {
   if (Promise === NativePromise && !canWrapRaces())
     throw new EngineError(
