@@ -326,8 +326,8 @@ export const CHECKS: Readonly<Record<CheckName, Check>> = {
       }
       const events: string[] = [];
       await startBoth(trial.instance({ env: copyOf(trial.env) }), async () => {
-        // The next suspect starts anyway when a turn ends. The shortest turn is that of an outbox message, 2.5 seconds.
-        if (events.push('start') === 1) await trial.sleep(2000);
+        // A suspect's turn ends after three times its `ttlMs`, so stay well below that.
+        if (events.push('start') === 1) await trial.sleep(2 * TTL_MS);
         events.push('end');
       });
       await trial.until('both suspects', () => events.length === 4);

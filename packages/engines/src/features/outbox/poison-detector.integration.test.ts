@@ -160,6 +160,26 @@ test('a receiver that hangs delays the other isolated deliveries for its own tur
   expect((await afterCrashRecord(RECORD, 3, (body) => (body === 0 ? 1e6 : 100))).begunMs).toEqual([0, 2500, 2600]);
 });
 
+test('other work waits for an isolated delivery that outlasts its turn, and later messages do not', () =>
+  simulated(async (shared, env, engine) => {
+    using _ = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    await engine.records.put('outbox/mail', new TextEncoder().encode(RECORD), 0n);
+    const [outbox, queue] = [shared.outbox<string>('mail'), shared.queue('jobs')];
+    const events: string[] = [];
+    await outbox.send(undefined, { key: 'a', body: 'slow' });
+    void outbox.relay(async ({ body }) => {
+      await sleep(env, body === 'slow' ? 10_000 : 100);
+      events.push(body);
+    });
+    await sleep(env, 4000);
+    queue.work(() => void events.push('job'));
+    await queue.add({});
+    await outbox.send(undefined, { key: 'b', body: 'later' });
+    await sleep(env, 7000);
+    expect(events).toEqual(['later', 'slow', 'job']);
+    await shared.close();
+  }));
+
 test('many receivers that hang delay the others for at most a minute', async () => {
   expect((await afterCrashRecord(RECORD, 40, () => 1e6)).begunMs.at(39)).toBe(60_000);
 });

@@ -57,6 +57,8 @@ export class PoisonDetector<Tx> {
   #lastWrite: Promise<void> | undefined;
   readonly #queue: Queued[] = [];
   #isDrainingQueue = false;
+  /** Keeps the other work of the process from starting. It is held until the last isolated delivery has ended. */
+  #isolation: Disposable | undefined;
   #turns = 0;
   #lingeredMs = 0;
   /** The deliveries that are queued or in flight. */
@@ -95,6 +97,7 @@ export class PoisonDetector<Tx> {
 
   #finish(write: () => Promise<void>): Promise<void> {
     this.#over.abort();
+    this.#endIsolation();
     this.#idleTimer?.[Symbol.dispose]();
     this.#watchTimer?.[Symbol.dispose]();
     this.#crashWatch[Symbol.dispose]();
@@ -126,7 +129,7 @@ export class PoisonDetector<Tx> {
     if (this.#turns === 0 && !signal.aborted) this.#warnings.isolating(record.relays - 1);
     const crashesOf = ({ id }: Candidate): number => record.blamed[id] ?? 0;
     // Meanwhile the other messages of the same read join the queue.
-    const turn = await this.#config.context.suspects.enter(record.relays - 1, signal);
+    this.#isolation ??= await this.#config.context.suspects.enter(record.relays - 1, signal);
     while (this.#queue.length > 0 && !signal.aborted) {
       // Suspects go first. One that was blamed for a late crash of its predecessor is then delivered before that
       // recurs.
@@ -135,7 +138,7 @@ export class PoisonDetector<Tx> {
       await this.#deliverAlone(record, next, crashesOf(next));
       if (++this.#turns >= TURNS_MAX && this.#admitted === this.#queue.length) this.#survived();
     }
-    turn?.[Symbol.dispose]();
+    if (signal.aborted) this.#endIsolation();
     this.#isDrainingQueue = false;
     for (const each of this.#queue.splice(0)) each.resolve(this.#deliverWithOthers(each));
     this.#surviveIfIdle();
@@ -174,8 +177,14 @@ export class PoisonDetector<Tx> {
   }
 
   #surviveIfIdle(): void {
-    if (this.#admitted === 0 && !this.#isDrainingQueue && !this.#over.signal.aborted)
-      this.#idleTimer = this.#surviveAfter(IDLE_MS);
+    if (this.#admitted > 0 || this.#isDrainingQueue || this.#over.signal.aborted) return;
+    this.#endIsolation();
+    this.#idleTimer = this.#surviveAfter(IDLE_MS);
+  }
+
+  #endIsolation(): void {
+    this.#isolation?.[Symbol.dispose]();
+    this.#isolation = undefined;
   }
 
   #surviveAfter(ms: number): Disposable {
