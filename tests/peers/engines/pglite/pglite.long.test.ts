@@ -10,7 +10,7 @@ import { retryIfPaused } from '../suites/awake.fixture.ts';
 const TTL_MS = 900;
 /** These make a request while another transaction is open. */
 const NEEDS_TWO_SESSIONS =
-  /older snapshot|guarded transaction blocks|commits late|fails with in-progress while|fails in a nested call|after a seek|a locked job|newer than itself|cancelled meanwhile|only the producers of its key|^stalled transactions/;
+  /older snapshot|guarded transaction blocks|commits late|fails with in-progress while|fails in a nested call|after a seek|a locked job|newer than itself|cancelled meanwhile|only the producers of its key|^stalled transactions|^queue: a used id leaves/;
 
 /** There is no connection that could lose the response to a commit. */
 const NEEDS_A_NETWORK = /^a retry after a lost response/;
