@@ -1,6 +1,9 @@
 /** Cases for the limits of steps, and for the progress and the output of runs. */
+
+import { linesOf } from '../../features/workflow/execution/steps/step-lines.ts';
 import type { WorkflowChunk } from '../../features/workflow/output/reader.ts';
 import type { WorkflowScope } from '../../features/workflow/scope.ts';
+import { TICKET_QUEUE } from '../../features/workflow/storage/format.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import type { EngineError } from '../../runtime/errors/engine-error.ts';
 import { expectEqual, expectThat } from '../expect.ts';
@@ -58,6 +61,12 @@ export const workflowStepCases: readonly EngineCase[] = [
       await until('the wait', async () => (await calls.get(`${index}`))?.steps.length === 1);
       await until('the turn of the first step', hasHead);
     }
+    // A step is listed as waiting before it has reached the line of the rate limit.
+    const { key } = linesOf('', { rateLimit }).at(-1)!;
+    await until('the first step of each key to be in line', async () => {
+      const { ids } = await client.shared.backend.queues!.listKey(TICKET_QUEUE, key, 10);
+      return ids.length === 2;
+    });
     await rateLimit.reset();
     await calls.cancel('0');
     await until('a step', async () => served.length > 0);
