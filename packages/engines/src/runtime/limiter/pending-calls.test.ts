@@ -10,6 +10,10 @@ const CALLS: Record<string, (shared: Coordinator) => Promise<unknown>> = {
   'cache.invalidate': (shared) => shared.cache('c', String, { freshMs: 1000 }).invalidate('k'),
   'outbox.send': (shared) => shared.outbox().send(undefined, { key: 'k', body: 1 }),
   once: (shared) => shared.once('k', () => 1),
+  'queue.add': (shared) => shared.queue('q').add(1),
+  'stream.append': (shared) => shared.stream('s').append([{ key: 'k', body: 1 }]),
+  'workflow.start': (shared) => shared.workflow('w', () => {}).start('1'),
+  'workflow.signal': (shared) => shared.workflow('w', () => {}).signal('1', 'go', 1, { startWith: 1 }),
 };
 
 test.each(Object.entries(CALLS))('%s is refused while pending calls have used up their memory', async (_, call) => {
@@ -22,6 +26,16 @@ test.each(Object.entries(CALLS))('%s is refused while pending calls have used up
   others.add(-calls.maxBytes);
   await box.result(call(shared));
   expect(calls.sizeBytes).toBe(0);
+});
+
+test.each(Object.entries(CALLS))('%s is not refused because of calls that were made after it', async (_, call) => {
+  await using box = sandbox({ ioMaxMs: 0 });
+  const shared = box.instance();
+  const { calls } = shared.context.memory;
+  const result = call(shared);
+  calls.open(box).add(calls.maxBytes);
+  await box.result(result);
+  expect(calls.sizeBytes).toBe(calls.maxBytes);
 });
 
 test('a step cannot emit while pending calls have used up their memory, and its output is released', async () => {

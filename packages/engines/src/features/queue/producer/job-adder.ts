@@ -43,7 +43,7 @@ export class JobAdder<In, Tx> {
   async add(data: In, options: QueueAddOptions<Tx>): Promise<string> {
     const job = this.#newJob('data', data, options, this.#context.hooks.callerOf(options));
     const { tx } = options;
-    const [id] = await this.#inTurn([job], tx, async () => {
+    const [id] = await this.#admit([job], tx, async () => {
       if (this.#schema !== undefined) await validated(this.#schema, this.#payloadOf(job), 'data');
       return this.#producer.add([job], tx, this.#intake());
     });
@@ -54,7 +54,7 @@ export class JobAdder<In, Tx> {
     const jobs = this.#newJobs(entries);
     const { distinct, positions } = toBatch(jobs, this.#producer.usedIds);
     const { tx } = options;
-    const ids = await this.#inTurn(distinct, tx, async () => {
+    const ids = await this.#admit(distinct, tx, async () => {
       if (this.#schema !== undefined)
         for (const [index, job] of jobs.entries())
           await validated(this.#schema, this.#payloadOf(job), `entries[${index}].data`);
@@ -76,6 +76,10 @@ export class JobAdder<In, Tx> {
     return positions.map((position) => addedId(distinct[position]!, ids[position]));
   }
 
+  /**
+   * Adds the jobs of another feature, and is never refused as `overloaded`. That feature has either admitted the
+   * application's call already, or limits its own concurrency.
+   */
   addJobs(jobs: readonly NewQueueJob[], tx?: Tx): Promise<AddedIds> {
     return this.#inTurn(jobs, tx, () => this.#producer.add(jobs, tx));
   }
@@ -97,12 +101,18 @@ export class JobAdder<In, Tx> {
     return this.#context.values.decode(data);
   }
 
+  /** Like `#inTurn`, but throws if too many calls are pending. */
+  #admit<T>(jobs: readonly NewQueueJob[], tx: Tx | undefined, add: () => Promise<T>): Promise<T> {
+    const length = jobs.reduce((sum, { data }) => sum + data.length, 0);
+    return this.#inTurn(jobs, tx, add, length);
+  }
+
   /**
    * Calls `add` after this `Coordinator`'s earlier calls for jobs with the same ordered key, or for debounced jobs with
    * the same dedupe key. A call in a transaction does not wait, because an earlier call might need that transaction's
    * connection or locks.
    */
-  #inTurn<T>(jobs: readonly NewQueueJob[], tx: Tx | undefined, add: () => Promise<T>): Promise<T> {
-    return this.#context.state(PendingAdds).run(jobs, tx === undefined ? sequencesOf(this.#name, jobs) : [], add);
+  #inTurn<T>(jobs: readonly NewQueueJob[], tx: Tx | undefined, add: () => Promise<T>, length?: number): Promise<T> {
+    return this.#context.state(PendingAdds).run(tx === undefined ? sequencesOf(this.#name, jobs) : [], add, length);
   }
 }

@@ -38,10 +38,13 @@ export class PendingAdds {
     shutdown.join({ flush: () => (this.#all.size === 0 ? undefined : Promise.all(this.#all)) });
   }
 
-  /** Calls `add` after all earlier calls that share one of the `sequences`. Throws if too many are pending. */
-  run<T>(jobs: readonly NewQueueJob[], sequences: readonly string[], add: () => Promise<T>): Promise<T> {
-    const length = jobs.reduce((sum, { data }) => sum + data.length, 0);
-    this.#calls.enter(length);
+  /**
+   * Calls `add` after all earlier calls that share one of the `sequences`.
+   *
+   * @param length If set, the call counts in `PendingCalls` with this length, and throws if too many are pending.
+   */
+  run<T>(sequences: readonly string[], add: () => Promise<T>, length?: number): Promise<T> {
+    if (length !== undefined) this.#calls.enter(length);
     const earlier = sequences.flatMap((sequence) => this.#lastBySequence.get(sequence) ?? []);
     let outage: unknown;
     const result =
@@ -55,7 +58,7 @@ export class PendingAdds {
           });
     const end = (error: unknown): unknown => {
       this.#all.delete(ending);
-      this.#calls.leave(length);
+      if (length !== undefined) this.#calls.leave(length);
       for (const sequence of sequences)
         if (this.#lastBySequence.get(sequence) === ending) this.#lastBySequence.delete(sequence);
       return error;
