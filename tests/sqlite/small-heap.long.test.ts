@@ -17,6 +17,8 @@ test('caches, actors and pending calls stay within a heap of 64 MiB', { timeout:
     append: burst,
     start: burst,
     signal: burst,
+    request: burst,
+    keyedRequest: burst,
     call: burst,
     repeated: 'too-large',
   });

@@ -11,6 +11,7 @@ const reasonOf = (call) =>
     () => 'accepted',
     (error) => error.reason,
   );
+const unlessTimedOut = (error) => (error.code === 'timed-out' ? undefined : Promise.reject(error));
 const report = {};
 
 const caches = ['a', 'b', 'c', 'd'].map((name) => shared.cache(name, () => text(500_000), { freshMs: 600_000 }));
@@ -35,6 +36,9 @@ const bursts = {
   append: () => shared.stream('s').append([{ key: 'k', body: text(250_000) }]),
   start: (id) => workflow.start(`${id}`, text(250_000)),
   signal: () => workflow.signal('0', 'go', text(250_000)),
+  request: () => workflow.request('1', 'ask', text(250_000), { waitMaxMs: 0 }).catch(unlessTimedOut),
+  keyedRequest: (id) =>
+    workflow.request('2', 'ask', text(250_000), { waitMaxMs: 0, dedupeKey: `${id}` }).catch(unlessTimedOut),
   call: (id) => actors.note(`${id}`).write(text(250_000)),
 };
 for (const [name, call] of Object.entries(bursts))

@@ -186,10 +186,10 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
     const target: RequestTarget = {
       store: this.store,
       reading: this.#reading,
-      send: (message) => this.#sender.send(id, message, options),
+      deliver: (message) => this.#sender.deliver(id, message, options),
       result: (wait) => this.result(id, wait),
     };
-    return new Request(target, id, signal, options).make();
+    return new Request(target, id, signal.name, options).make(signal);
   }
 
   /** @internal */

@@ -1,4 +1,5 @@
 /** The caller's side of a request: it sends a signal, and waits for the reply or for the end of the run. */
+import { heapSizeOf } from '@quorate/patterns/resilience';
 import { isTransient } from '../../../runtime/errors/classify.ts';
 import { EngineError, isEngineError, shown } from '../../../runtime/errors/engine-error.ts';
 import { errorFromDetails } from '../../../runtime/errors/error-details.ts';
@@ -32,7 +33,7 @@ const WATCH_AFTER_MS = 50;
 export interface RequestTarget {
   readonly store: RunStore;
   readonly reading: Reading;
-  send(signal: Signal): Promise<unknown>;
+  deliver(signal: Signal): Promise<unknown>;
   /** Waits for the end of the run. */
   result(options: QueueResultOptions): Promise<unknown>;
 }
@@ -47,16 +48,16 @@ export class Request {
   readonly #target: RequestTarget;
   readonly #id: string;
   readonly #jobId: string;
-  readonly #signal: Signal;
+  readonly #name: string;
   readonly #options: WorkflowRequestOptions;
   readonly #waitMaxMs: number;
   readonly #replies: Replies;
 
-  constructor(target: RequestTarget, id: string, signal: Signal, options: WorkflowRequestOptions) {
+  constructor(target: RequestTarget, id: string, name: string, options: WorkflowRequestOptions) {
     this.#target = target;
     this.#id = id;
     this.#jobId = jobIdOf(target.store.workflow, id);
-    this.#signal = signal;
+    this.#name = name;
     this.#options = options;
     this.#waitMaxMs = checkFrom('waitMaxMs', options.waitMaxMs ?? 60_000, 0);
     this.#replies = target.store.context.state(Replies);
@@ -64,11 +65,12 @@ export class Request {
   }
 
   /** Sends the request to the run, waits for the reply, and returns the reply's value. */
-  make(): Promise<unknown> {
+  make(signal: Signal): Promise<unknown> {
     const { context, workflow: name } = this.#target.store;
-    const make = async (): Promise<unknown> => this.#valueOf(await this.#reply());
+    const make = (): Promise<unknown> =>
+      this.#replyAt(context.pendingCalls.run(heapSizeOf(signal.value), () => this.#send(signal)));
     if (!REQUEST.isObserved) return make();
-    return REQUEST.trace({ engine: context.backend.name, name, id: this.#id, request: this.#signal.name }, make);
+    return REQUEST.trace({ engine: context.backend.name, name, id: this.#id, request: this.#name }, make);
   }
 
   get #isSkipping(): boolean {
@@ -76,26 +78,31 @@ export class Request {
   }
 
   get #description(): string {
-    return `the request ${shown(this.#signal.name)} to run ${this.#id} of workflow ${this.#target.store.workflow}`;
+    return `the request ${shown(this.#name)} to run ${this.#id} of workflow ${this.#target.store.workflow}`;
   }
 
-  async #reply(): Promise<Reply> {
-    const { replyTo, reply }: Address =
-      this.#options.dedupeKey === undefined ? { replyTo: this.#signal.id } : await this.#findEarlier();
-    if (reply !== undefined) return reply;
-    await this.#target.send({ ...this.#signal, replyTo });
-    return this.#wait(replyTo);
+  async #send(signal: Signal): Promise<Address> {
+    const address: Address =
+      this.#options.dedupeKey === undefined ? { replyTo: signal.id } : await this.#findEarlier(signal);
+    if (address.reply === undefined) await this.#target.deliver({ ...signal, replyTo: address.replyTo });
+    return address;
+  }
+
+  /** This is separate from `#send`, so that the request's value is not kept in memory during the wait. */
+  async #replyAt(sent: Promise<Address>): Promise<unknown> {
+    const { replyTo, reply } = await sent;
+    return this.#valueOf(reply ?? (await this.#wait(replyTo)));
   }
 
   /**
    * Looks up an earlier request with the same `dedupeKey`, and returns the reply address with any reply. Rejects if the
    * earlier request had a different value.
    */
-  async #findEarlier(): Promise<Address> {
+  async #findEarlier(signal: Signal): Promise<Address> {
     const { store } = this.#target;
     const [{ replyTo, reply: found }, first] = await Promise.all([
-      this.#readAddress(),
-      store.send(() => store.firstSignals.find(this.#jobId, this.#signal)),
+      this.#readAddress(signal),
+      store.send(() => store.firstSignals.find(this.#jobId, signal)),
     ]);
     // `isBeforeRestart` means that the run received the earlier request and has restarted since. The run may have
     // replied between the read in `#readAddress` and the restart, so read the reply again. A reply that is still
@@ -104,16 +111,16 @@ export class Request {
     if (comparesContent(this.#options)) {
       // Prefer the fingerprint in the reply, because a run forgets its oldest dedupe keys before their replies expire.
       const fingerprint = typeof reply?.fingerprint === 'string' ? reply.fingerprint : first?.fingerprint();
-      checkRepeatedSignal(store.workflow, this.#id, this.#signal, fingerprint);
+      checkRepeatedSignal(store.workflow, this.#id, signal, fingerprint);
     }
     return { replyTo, reply: reply ?? (first?.isBeforeRestart ? { kind: 'unanswered' } : undefined) };
   }
 
-  async #readAddress(): Promise<Address> {
+  async #readAddress(signal: Signal): Promise<Address> {
     const { store } = this.#target;
     const payload = await store.send(() => store.payload(this.#jobId));
     const data: Partial<RunData> = JSON.parse(payload ?? '{}') ?? {};
-    const replyTo = replyAddressOf(data.token, this.#signal);
+    const replyTo = replyAddressOf(data.token, signal);
     return { replyTo, reply: payload === undefined ? undefined : await store.send(() => this.#read(replyTo)) };
   }
 

@@ -61,7 +61,7 @@ export class SignalSender {
     if (signals !== undefined) await this.validate(signal);
     if (signal.start !== undefined && schema !== undefined)
       await validated(schema, storable('startWith', signal.start.input), 'startWith', 'workflow');
-    if (options.tx === undefined) return this.send(id, signal, options);
+    if (options.tx === undefined) return this.#send(id, signal, options);
     const { data, key } = this.#relayJob(id, signal, options);
     await this.#store.signalQueue.add(data, { tx: options.tx, key });
     return undefined;
@@ -105,22 +105,25 @@ export class SignalSender {
     return validated(schemaOf(this.#schemas?.signals, name)!, storable(what, value), what, 'workflow');
   }
 
-  /** Delivers a signal. Returns false if `ifRunning` is set and the run does not exist or its function has ended. */
-  send(id: string, signal: Signal, options: Options): Promise<boolean> {
-    return this.#store.context.pendingCalls.run(heapSizeOf(signal.value), () => this.#deliver(id, signal, options));
+  #send(id: string, signal: Signal, options: Options): Promise<boolean> {
+    return this.#store.context.pendingCalls.run(heapSizeOf(signal.value), () => this.deliver(id, signal, options));
   }
 
   #relayJob(id: string, message: Signal, { whenUsed, ifRunning }: Options): { data: RelayedSignal; key: string } {
     return { data: { id, message, whenUsed, ifRunning }, key: jobIdOf(this.#store.workflow, id) };
   }
 
-  async #deliver(id: string, signal: Signal, options: Options, isFirst = true): Promise<boolean> {
+  /**
+   * Delivers a signal. Returns false if `ifRunning` is set and the run does not exist or its function has ended. The
+   * caller must count the call in `pendingCalls`.
+   */
+  async deliver(id: string, signal: Signal, options: Options, isFirst: boolean = true): Promise<boolean> {
     const store = this.#store;
     if (await this.#post(id, signal, options)) return true;
     const mayBeFromSql = isFirst && signal.start === undefined && store.port.hasIntake === true;
     if (options.ifRunning && !mayBeFromSql) return false;
     const job = await committedRun(store, jobIdOf(store.workflow, id), this.#schemas?.schema);
-    if (job !== undefined && mayBeFromSql) return this.#deliver(id, signal, options, false);
+    if (job !== undefined && mayBeFromSql) return this.deliver(id, signal, options, false);
     if (options.ifRunning) return false;
     const run = `run ${id} of workflow ${store.workflow}`;
     if (job === undefined) throw new EngineError('refused', `${run} does not exist`, { reason: 'not-found' });
