@@ -45,6 +45,7 @@ export class ForgetfulQueues extends ModelQueues {
   /** A failover leaves them as they are, as if they were on another server. */
   readonly #tickets = new MemoryJobTable();
   readonly #writes: Change[][] = [];
+  #hasLostWrites = false;
 
   constructor(clock: Clock, queue: string) {
     super();
@@ -55,6 +56,18 @@ export class ForgetfulQueues extends ModelQueues {
   /** The number of calls that have changed something. */
   get writes(): number {
     return this.#writes.length;
+  }
+
+  /** Whether a failover has lost any write. */
+  get hasLostWrites(): boolean {
+    return this.#hasLostWrites;
+  }
+
+  /** Whether any step has a ticket in the line of a limit. */
+  get hasTickets(): boolean {
+    const model = new QueueModel(this.#tickets, Math.floor(this.#clock.wall()));
+    const { waiting, delayed, running } = model.counts(1);
+    return waiting + delayed + running > 0;
   }
 
   /** The jobs that exist, in the order of their creation. */
@@ -78,6 +91,7 @@ export class ForgetfulQueues extends ModelQueues {
 
   /** Keeps only the first `writes`, like a replica that is promoted while it lags. */
   rollBackTo(writes: number): void {
+    this.#hasLostWrites ||= this.#writes.length > writes;
     while (this.#writes.length > writes) this.#table.undo(this.#writes.pop()!);
   }
 

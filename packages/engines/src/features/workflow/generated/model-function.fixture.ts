@@ -79,6 +79,8 @@ export function isDoubtful({ kind, members }: Combinator): boolean {
 
 /** What the function needs of its run. */
 export interface Runtime {
+  /** All calls that the function has made. */
+  readonly calls: readonly unknown[];
   /** `then` is called by a later event, never by this call itself. */
   call(node: Call | Reply, part: Part, then: Continuation): void;
   trace(text: string): void;
@@ -205,7 +207,10 @@ export class ModelFunction {
       }
       // Like the function of a run, one that has won leaves no calls behind.
       for (const member of parts) member.isCancelled = kind === 'wf.race';
+      const callCount = this.#runtime.calls.length;
       then(outcome);
+      // A race that is built by hand shows only in a call that the function makes because of its winner.
+      if (!isBuiltIn && this.#runtime.calls.length === callCount) for (const loser of pending) loser.isNoticed = false;
     };
     const begin = (index: number): void => {
       const member = members[index]!;

@@ -71,10 +71,14 @@ function isFromLostHistory({ store }: Deployment, proof: Proof | undefined): boo
 
 /** Returns the first cancellation that the parent's history has sent to a child, after its first messages. */
 function cancellationOf(deployment: Deployment, jobId: string, skipped: number): Input[] {
+  const { store } = deployment;
   const message = itemsOf<Message>(deployment, jobId, 'inbox')
     .slice(skipped)
     .find(({ kind, proof }) => kind === 'cancel' && !isFromLostHistory(deployment, proof));
-  return message === undefined ? [] : [{ kind: 'cancel', atMs: deployment.sinceStart(message.atMs) }];
+  // The sender also ends a child that has not begun. A failover between the two writes loses only the message.
+  const isEndedBySender = JSON.parse(store.result(jobId) ?? 'null')?.proof !== undefined;
+  const atMs = message?.atMs ?? (isEndedBySender ? store.jobs.find(({ id }) => id === jobId)!.due : undefined);
+  return atMs === undefined ? [] : [{ kind: 'cancel', atMs: deployment.sinceStart(atMs) }];
 }
 
 type Journaled = Pick<ObservedRun, 'timerStarts' | 'repliedAt' | 'recorded' | 'compensated' | 'isCancelledUnbegun'>;

@@ -10,6 +10,8 @@ import { Sender } from './sender.fixture.ts';
 /** A program may wait for a signal that never comes, so a run that lasts this long is cancelled. */
 const LAST_CANCEL_MS = 8000;
 const FINISHED_BY_MS = 120_000;
+/** A step checks its ticket after this time. Nothing else wakes it if a failover has undone the use of that ticket. */
+const TICKET_CHECK_MS = 600_000;
 const CHECK_EVERY_MS = 1000;
 
 /** Returns what has happened until the runs have finished or one is stuck, and then the same after a redrive. */
@@ -37,7 +39,7 @@ export function observe(deployment: Deployment, program: Program): Promise<Life[
       { runs: await observeRuns(deployment, inputs, first.runs), replies },
     ];
   });
-  return world.settle(observed, 4 * FINISHED_BY_MS);
+  return world.settle(observed, 4 * (FINISHED_BY_MS + TICKET_CHECK_MS));
 }
 
 /** @param obsolete The number of cancellations that a redrive has overruled. */
@@ -48,9 +50,14 @@ async function untilOver(deployment: Deployment, sender: Sender, obsolete: numbe
     const stages = store.jobs.map(({ stage }) => stage);
     return deployment.pendingFaults === 0 && (stages.every(hasEnded) || stages.includes('dead'));
   };
+  let limitMs = FINISHED_BY_MS;
   while (!isOver()) {
     const tookMs = world.nowMs - startMs;
-    if (tookMs >= FINISHED_BY_MS) throw new Disagreement('a run never finishes');
+    if (tookMs >= limitMs) {
+      const mayLackTicket = limitMs === FINISHED_BY_MS && store.hasLostWrites && !store.hasTickets;
+      if (!mayLackTicket) throw new Disagreement('a run never finishes');
+      limitMs += TICKET_CHECK_MS;
+    }
     // A failover may undo the end of a run that has refused the last cancellation.
     const isCancelled = sender.inputs.filter(({ kind }) => kind === 'cancel').length > obsolete;
     if (!isCancelled && tookMs >= LAST_CANCEL_MS) sender.sendAfter(0, { kind: 'cancel', atMs: world.nowMs });

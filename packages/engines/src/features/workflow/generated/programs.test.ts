@@ -48,6 +48,9 @@ test.each<[string, number, WayName]>([
   ['a run whose completion a child has overtaken ends with the same result', 4060, 'uninterrupted'],
   ['a redrive keeps a step that began before a compensated loser had ended', 5471, 'failover'],
   ['a race by hand within a loser that has ended is not noticed', 10_556, 'uninterrupted'],
+  ['a race by hand whose winner leads to no call is not noticed', 6633, 'uninterrupted'],
+  ['a child that has not begun ends although a failover has lost the message that cancels it', 361, 'failover'],
+  ['a step runs although a failover has undone its turn, and its ticket is gone', 7633, 'failover'],
 ])('%s', async (_, seed, way) => {
   expect(await findDisagreement([seed], [way])).toBeUndefined();
 });

@@ -4,7 +4,7 @@ import type { Deployment } from './deployment.fixture.ts';
 import { NOISE, REQUEST, ROOT_ID } from './observation.fixture.ts';
 import type { Input } from './program.fixture.ts';
 
-const REPLY_MAX_MS = 240_000;
+const REPLY_MAX_MS = 1_440_000;
 
 export class Sender {
   readonly #deployment: Deployment;
