@@ -59,7 +59,7 @@ describe.for([
   ['a MySQL replica', mysql && (() => mysqlReplica(mysql))],
   ['a replica that Sentinel promotes', redis && (() => redisSentinel(redis))],
   ['a replica in a Redis Cluster', redis && (() => redisCluster(redis))],
-] as const)('a failover to %s', { timeout: 180_000 }, ([, start]) => {
+] as const)('a failover to %s', ([, start]) => {
   test.skipIf(!start)('loses nothing if it has caught up', async () => {
     expect(await crossFailover(await (start as () => Promise<Replicated>)(), false)).toEqual([]);
   });

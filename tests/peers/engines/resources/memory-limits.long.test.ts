@@ -6,25 +6,21 @@ import { PostgresServer, postgresPrograms } from '../servers/postgres-server.fix
 
 const PROGRAM = fileURLToPath(new URL('memory-limits.mjs', import.meta.url));
 
-test.skipIf(postgresPrograms() === undefined)(
-  'batches and listings stay within a heap of 256 MiB',
-  { timeout: 230_000 },
-  async () => {
-    const server = await PostgresServer.start(postgresPrograms()!);
-    onTestFinished(() => server.stop());
-    const url = `postgres://postgres@${server.host}:${server.port}/postgres`;
-    const { stdout } = await promisify(execFile)(process.execPath, ['--max-old-space-size=256', PROGRAM, url]);
-    const atAndPastLimit = ['accepted', 'too-large', 'too-large'];
-    expect(JSON.parse(stdout)).toEqual({
-      addMany: atAndPastLimit,
-      append: atAndPastLimit,
-      send: atAndPastLimit,
-      oneValue: 'too-large',
-      jobs: true,
-      events: 288,
-      deadLetters: 16,
-      sagas: [72, 72],
-      actors: 72,
-    });
-  },
-);
+test.skipIf(postgresPrograms() === undefined)('batches and listings stay within a heap of 256 MiB', async () => {
+  const server = await PostgresServer.start(postgresPrograms()!);
+  onTestFinished(() => server.stop());
+  const url = `postgres://postgres@${server.host}:${server.port}/postgres`;
+  const { stdout } = await promisify(execFile)(process.execPath, ['--max-old-space-size=256', PROGRAM, url]);
+  const atAndPastLimit = ['accepted', 'too-large', 'too-large'];
+  expect(JSON.parse(stdout)).toEqual({
+    addMany: atAndPastLimit,
+    append: atAndPastLimit,
+    send: atAndPastLimit,
+    oneValue: 'too-large',
+    jobs: true,
+    events: 288,
+    deadLetters: 16,
+    sagas: [72, 72],
+    actors: 72,
+  });
+});

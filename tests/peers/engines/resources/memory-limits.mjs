@@ -16,8 +16,9 @@ const outcomeOf = (call) =>
     (error) => error.reason ?? error.message,
   );
 
-const queue = shared.queue('large');
-const stream = shared.stream('large');
+// On a busy machine, a request of 16 MiB can take longer than the default timeout.
+const queue = shared.queue('large', { timeoutMs: 60_000 });
+const stream = shared.stream('large', { timeoutMs: 60_000 });
 const outbox = shared.outbox('large');
 const addMany = (count) => queue.addMany(times(count, () => ({ data: large })));
 const append = (count) => stream.append(times(count, () => ({ key: 'k', body: large })));
