@@ -85,8 +85,8 @@ function checkTimer({ run, allowances }: ModelRun, { id, calledAt }: ModelCall):
 }
 
 function checkStep(
-  { run, allowances }: ModelRun,
-  { id, calledAt, cancelledAt }: ModelCall,
+  { run, allowances, endedAt }: ModelRun,
+  { id, calledAt, cancelledAt, mayHaveLost }: ModelCall,
   step: Step,
   runs: Runs,
 ): void {
@@ -101,6 +101,8 @@ function checkStep(
   const settled = id === step.name ? run.trace.findIndex(({ text }) => text.startsWith(`${id} `)) : -1;
   const isOnly = !run.trace.some(({ text }) => text === `calls ${id}~2`);
   const settlements = settled >= 0 && isOnly ? lines.filter(({ text }) => text === run.trace[settled]!.text) : [];
+  // A call with which a loser reacts to a signal waits. If it has `cleanup`, it runs once the function has failed.
+  const heldUntilMs = step.cleanup && mayHaveLost ? (endedAt?.untilMs ?? 0) : 0;
   for (const [index, execution] of executions.entries()) {
     const { token, attempt, startMs, endMs = startMs, worker } = execution;
     const before = executions[index - 1];
@@ -109,7 +111,7 @@ function checkStep(
       .sort((a, b) => a.endMs! - b.endMs!)[0];
     const dueMs = attempt === 1 ? calledAt.fromMs : (failure?.endMs ?? Number.NaN) + step.retryDelayMs;
     ensure(attempt <= step.attemptsMax && startMs >= dueMs - tieMs, `${token} is attempt ${attempt}, which is not due`);
-    ensure(startMs <= latestMs(Math.max(dueMs, calledAt.untilMs)), `${token} has begun late`);
+    ensure(startMs <= latestMs(Math.max(dueMs, calledAt.untilMs, heldUntilMs)), `${token} has begun late`);
     ensure(attempt >= (before?.attempt ?? 1), `${token} repeats an attempt whose failure was recorded`);
     ensure(
       repeats || before === undefined || (attempt > before.attempt && !isFinal(before, step)),

@@ -217,13 +217,13 @@ export class ModelRun implements Runtime, Situation {
   }
 
   #cancellation(): Event[] {
-    const input = this.run.inputs.find(({ kind }) => kind === 'cancel');
+    const input = this.run.inputs.find((each) => each.kind === 'cancel');
     if (input === undefined || this.#root.isCancelled) return [];
     const happen = (): void => {
       this.#root.isCancelled = true;
     };
     // "Only a run that has recorded nothing yet is cancelled ahead of" the earlier events.
     const fromMs = this.run.isCancelledUnbegun ? 0 : input.atMs;
-    return [{ fromMs, untilMs: input.atMs, happen }];
+    return [{ fromMs, untilMs: Math.max(input.atMs, input.postedMs ?? 0), happen }];
   }
 }

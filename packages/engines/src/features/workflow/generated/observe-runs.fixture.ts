@@ -1,6 +1,7 @@
 /** Collects what the store and the workflow's own code have seen of each run, once all have ended. */
 import { isDeepStrictEqual } from 'node:util';
 import { continuedJournal, workflowCallKey } from '@quorate/patterns/workflow';
+import type { InboxWrite } from '../../../ports/journal-store.ts';
 import { WITHOUT_CODEC } from '../../../runtime/values/values.ts';
 import { type Entry, isNote, jobIdOf, type Message, type Note, type Proof, type RunData } from '../storage/format.ts';
 import { digestOf } from '../storage/proofs.ts';
@@ -75,10 +76,25 @@ function cancellationOf(deployment: Deployment, jobId: string, skipped: number):
   const message = itemsOf<Message>(deployment, jobId, 'inbox')
     .slice(skipped)
     .find(({ kind, proof }) => kind === 'cancel' && !isFromLostHistory(deployment, proof));
+  if (message !== undefined)
+    return [
+      { kind: 'cancel', atMs: deployment.sinceStart(message.atMs), postedMs: repostedMs(deployment, jobId, message) },
+    ];
   // The sender also ends a child that has not begun. A failover between the two writes loses only the message.
-  const isEndedBySender = JSON.parse(store.result(jobId) ?? 'null')?.proof !== undefined;
-  const atMs = message?.atMs ?? (isEndedBySender ? store.jobs.find(({ id }) => id === jobId)!.due : undefined);
-  return atMs === undefined ? [] : [{ kind: 'cancel', atMs: deployment.sinceStart(atMs) }];
+  if (JSON.parse(store.result(jobId) ?? 'null')?.proof === undefined) return [];
+  return [{ kind: 'cancel', atMs: deployment.sinceStart(store.jobs.find(({ id }) => id === jobId)!.due) }];
+}
+
+/** Returns when a message was last posted, if it was posted more than once. */
+function repostedMs({ events }: Deployment, jobId: string, message: Message): number | undefined {
+  const isSame = ({ id, atMs }: Message): boolean => id === message.id && atMs === message.atMs;
+  const hasMessage = ({ id, record }: InboxWrite): boolean =>
+    id === jobId && itemsIn<Message>(WITHOUT_CODEC, record, 'decode').some(isSame);
+  const posts = events.filter(
+    ({ event }) =>
+      typeof event !== 'string' && event.method === 'post' && (event.parameters[1] as InboxWrite[]).some(hasMessage),
+  );
+  return posts.length > 1 ? posts.at(-1)!.atMs : undefined;
 }
 
 type Journaled = Pick<ObservedRun, 'timerStarts' | 'repliedAt' | 'recorded' | 'compensated' | 'isCancelledUnbegun'>;

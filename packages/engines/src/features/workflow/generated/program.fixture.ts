@@ -100,7 +100,12 @@ export type Block = readonly Statement[];
 
 export type Input =
   | { readonly kind: 'signal'; readonly atMs: number; readonly name: string; readonly value: string }
-  | { readonly kind: 'cancel'; readonly atMs: number };
+  | {
+      readonly kind: 'cancel';
+      readonly atMs: number;
+      /** When a parent has last posted it. That is later than `atMs` if a failover has lost the first message. */
+      readonly postedMs?: number | undefined;
+    };
 
 export interface Program {
   readonly body: Block;
