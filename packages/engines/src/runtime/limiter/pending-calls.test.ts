@@ -12,8 +12,9 @@ const CALLS: Record<string, (shared: Coordinator) => Promise<unknown>> = {
   once: (shared) => shared.once('k', () => 1),
   'queue.add': (shared) => shared.queue('q').add(1),
   'stream.append': (shared) => shared.stream('s').append([{ key: 'k', body: 1 }]),
-  'workflow.start': (shared) => shared.workflow('w', () => {}).start('1'),
-  'workflow.signal': (shared) => shared.workflow('w', () => {}).signal('1', 'go', 1, { startWith: 1 }),
+  'workflow.start': (shared) => shared.workflow('w', async () => {}).start('1', undefined),
+  'workflow.signal': (shared) =>
+    shared.workflow('w', async (_wf, _input: number) => {}).signal('1', 'go', 1, { startWith: 1 }),
 };
 
 test.each(Object.entries(CALLS))('%s is refused while pending calls have used up their memory', async (_, call) => {
