@@ -20,8 +20,8 @@ const NATIVE_SOURCES = {
   server: { deps: { external: [/\/(packages\/[^/]+\/src|tests\/kernels)\/.*(?<!\.test|\.fixture)\.ts$/] } },
 };
 
-/** Unit and long tests are CPU-bound. Integration tests mostly wait, so they get more workers than there are cores. */
-const WORKERS: Record<Tier, number> = { unit: 2, integration: 3, long: 2 };
+/** Unit tests are CPU-bound. Many of the others mostly wait, so they get more workers than there are cores. */
+const WORKERS: Record<Tier, number> = { unit: 2, integration: 3, long: 3 };
 
 function testFilesIn(folder: string): string[] {
   return readdirSync(join(import.meta.dirname, folder), { withFileTypes: true }).flatMap((entry) => {

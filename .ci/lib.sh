@@ -156,6 +156,8 @@ main() {
   # PostgreSQL runs as another user.
   chmod a+rx "$WORK"
   export QUORATE_CI_WORK="$WORK"
+  # Without this, each process that loads the sources strips their types again, which takes seconds.
+  export NODE_COMPILE_CACHE="$WORK/compile-cache"
   if [ $# -gt 0 ]; then
     # conda's programs come last, so that they do not hide Debian's.
     export PATH="$PATH:$WORK/conda/bin" TARBALL="$WORK/quorate.tgz"
