@@ -22,6 +22,7 @@ test('a value is kept as its own codec keeps it', () => {
 test('values are listed newest first, and ties keep their order', () => {
   const written = Object.freeze([1, 3, 2, 3].map((atMs, index) => ({ atMs, value: 'abcd'[index] })));
   expect(latestFirst(written)).toEqual(['b', 'd', 'c', 'a']);
+  expect(latestFirst(written.slice(0, 2))).toEqual(['b', 'a']);
   expect(latestFirst(written.slice(0, 1))).toEqual(['a']);
   expect(latestFirst([])).toEqual([]);
 });
