@@ -39,6 +39,18 @@ test.each(Object.entries(CALLS))('%s is not refused because of calls that were m
   expect(calls.sizeBytes).toBe(calls.maxBytes);
 });
 
+test('the startWith of a pending signal counts towards the memory of pending calls', async () => {
+  await using box = sandbox({ ioMaxMs: 0 });
+  const shared = box.instance();
+  const { calls } = shared.context.memory;
+  const workflow = shared.workflow('w', async (_wf, _input: string) => {});
+  const startWith = 'x'.repeat(100_000);
+  const sent = workflow.signal('1', 'go', true, { startWith });
+  expect(calls.sizeBytes).toBeGreaterThan(startWith.length);
+  await box.result(sent);
+  expect(calls.sizeBytes).toBe(0);
+});
+
 test('a step cannot emit while pending calls have used up their memory, and its output is released', async () => {
   await using box = sandbox({ ioMaxMs: 0 });
   const shared = box.instance();

@@ -41,7 +41,8 @@ export class PendingAdds {
   /**
    * Calls `add` after all earlier calls that share one of the `sequences`.
    *
-   * @param length If set, the call counts in `PendingCalls` with this length, and throws if too many are pending.
+   * @param length The number of characters in the jobs' payloads. If it is set, the call counts in `PendingCalls`, and
+   * throws if too many calls are pending.
    */
   run<T>(sequences: readonly string[], add: () => Promise<T>, length?: number): Promise<T> {
     if (length !== undefined) this.#calls.enter(length);

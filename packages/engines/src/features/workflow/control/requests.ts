@@ -67,7 +67,7 @@ export class Request {
   /** Sends the request to the run, waits for the reply, and returns the reply's value. */
   make(signal: Signal): Promise<unknown> {
     const { context, workflow: name } = this.#target.store;
-    const make = (): Promise<unknown> =>
+    const make = async (): Promise<unknown> =>
       this.#replyAt(context.pendingCalls.run(heapSizeOf(signal.value), () => this.#send(signal)));
     if (!REQUEST.isObserved) return make();
     return REQUEST.trace({ engine: context.backend.name, name, id: this.#id, request: this.#name }, make);
@@ -88,7 +88,7 @@ export class Request {
     return address;
   }
 
-  /** This is separate from `#send`, so that the request's value is not kept in memory during the wait. */
+  /** Waits for the reply. It does not take the signal, whose value would then stay in memory during the wait. */
   async #replyAt(sent: Promise<Address>): Promise<unknown> {
     const { replyTo, reply } = await sent;
     return this.#valueOf(reply ?? (await this.#wait(replyTo)));

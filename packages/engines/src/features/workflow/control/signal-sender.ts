@@ -105,8 +105,10 @@ export class SignalSender {
     return validated(schemaOf(this.#schemas?.signals, name)!, storable(what, value), what, 'workflow');
   }
 
+  /** Like `deliver`, but counts the call in `pendingCalls`, and throws if too many calls are pending. */
   #send(id: string, signal: Signal, options: Options): Promise<boolean> {
-    return this.#store.context.pendingCalls.run(heapSizeOf(signal.value), () => this.deliver(id, signal, options));
+    const size = heapSizeOf(signal.value) + heapSizeOf(signal.start?.input);
+    return this.#store.context.pendingCalls.run(size, () => this.deliver(id, signal, options));
   }
 
   #relayJob(id: string, message: Signal, { whenUsed, ifRunning }: Options): { data: RelayedSignal; key: string } {

@@ -101,7 +101,7 @@ function checkStep(
   const settled = id === step.name ? run.trace.findIndex(({ text }) => text.startsWith(`${id} `)) : -1;
   const isOnly = !run.trace.some(({ text }) => text === `calls ${id}~2`);
   const settlements = settled >= 0 && isOnly ? lines.filter(({ text }) => text === run.trace[settled]!.text) : [];
-  // A call with which a loser reacts to a signal waits. If it has `cleanup`, it runs once the function has failed.
+  // If the loser of a race gets a signal, its next calls are held. Those with `cleanup` run when the function fails.
   const heldUntilMs = step.cleanup && mayHaveLost ? (endedAt?.untilMs ?? 0) : 0;
   for (const [index, execution] of executions.entries()) {
     const { token, attempt, startMs, endMs = startMs, worker } = execution;

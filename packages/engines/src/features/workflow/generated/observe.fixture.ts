@@ -10,7 +10,10 @@ import { Sender } from './sender.fixture.ts';
 /** A program may wait for a signal that never comes, so a run that lasts this long is cancelled. */
 const LAST_CANCEL_MS = 8000;
 const FINISHED_BY_MS = 120_000;
-/** A step checks its ticket after this time. Nothing else wakes it if a failover has undone the use of that ticket. */
+/**
+ * A step that waits for a limit checks its ticket after this time. Only that check wakes a step which has had its turn
+ * and removed its ticket, if a failover then restores its earlier wait.
+ */
 const TICKET_CHECK_MS = 600_000;
 const CHECK_EVERY_MS = 1000;
 

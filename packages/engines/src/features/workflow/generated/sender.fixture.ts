@@ -4,6 +4,7 @@ import type { Deployment } from './deployment.fixture.ts';
 import { NOISE, REQUEST, ROOT_ID } from './observation.fixture.ts';
 import type { Input } from './program.fixture.ts';
 
+/** Longer than any run may last (see observe.fixture.ts), so that no request times out. */
 const REPLY_MAX_MS = 1_440_000;
 
 export class Sender {
