@@ -85,6 +85,7 @@ export const STREAM: Scene<Stream> = {
     stream.consume('blocked', fail, FAST);
     await stream.consume('paused', () => {}, FAST).stopWhenCaughtUp();
     await stream.pause('paused');
+    await trial.until('both groups', async () => (await stream.groups()).length === 2);
     await trial.until('blocked partitions', async () => (await stream.blocked('blocked')).length === 2);
   },
   async observe(shared, name) {
