@@ -9,11 +9,7 @@ const vitest = fileURLToPath(new URL('../../node_modules/vitest/vitest.mjs', imp
 function run(...names: string[]) {
   const files = names.map((name) => `${name}.case.ts`);
   const env = { ...process.env, NO_COLOR: '1' };
-  const { status, stdout } = spawnSync(process.execPath, [vitest, 'run', '--root', cases, ...files], {
-    encoding: 'utf8',
-    env,
-  });
-  return { status, last: stdout.split('\n').at(-2), isLastLine: stdout.endsWith('\n') };
+  return spawnSync(process.execPath, [vitest, 'run', '--root', cases, ...files], { encoding: 'utf8', env });
 }
 
 describe('the last line shows the totals, and the exit status matches them,', () => {
@@ -27,6 +23,11 @@ describe('the last line shows the totals, and the exit status matches them,', ()
     ['when a file has no tests', ['passing', 'empty'], '2 passed, 1 failed, 1 skipped', 1],
     ['when there are no files', ['nowhere'], '0 passed, 0 failed', 1],
   ])('%s', (_name, names, totals, status) => {
-    expect(run(...names)).toEqual({ status, last: totals, isLastLine: true });
+    const result = run(...names);
+    expect([result.status, ...result.stdout.split('\n').slice(-2)]).toEqual([status, totals, '']);
   });
+});
+
+test('an error is shown before the results of its file', () => {
+  expect(run('failing').stdout).toMatch(/^failed: two\nAssertionError: expected 2 to be 3.*\(2 tests \| 1 failed\)/ms);
 });

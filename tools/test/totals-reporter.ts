@@ -1,4 +1,4 @@
-import type { Reporter, TestModule } from 'vitest/node';
+import type { Reporter, TestCase, TestModule } from 'vitest/node';
 
 interface Totals {
   passed: number;
@@ -13,6 +13,13 @@ interface Totals {
  * tests as skipped).
  */
 export default class TotalsReporter implements Reporter {
+  /** Vitest shows errors only when the run ends, which in the long tier can be more than an hour later. */
+  onTestCaseResult(test: TestCase): void {
+    const { state, errors } = test.result();
+    if (state !== 'failed') return;
+    for (const { stack, message } of errors) process.stdout.write(`failed: ${test.fullName}\n${stack ?? message}\n`);
+  }
+
   onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly unknown[]): void {
     const totals: Totals = { passed: 0, failed: unhandledErrors.length, skipped: 0 };
     for (const module of modules) count(module, totals);
