@@ -17,6 +17,8 @@ import { type Addition, Uncommitted } from './uncommitted.ts';
 const SPREAD_MS = 1000;
 /** How long a stopping worker waits for the last write. */
 const LAST_WRITE_MS = 1000;
+/** How long `close()` goes on counting the events of streams. The rest of `LAST_WRITE_MS` is for the report. */
+const LAST_COUNT_MS = LAST_WRITE_MS / 2;
 /** More figures than this, as from thousands of queues, take several reports. */
 const REPORT_MAX_LENGTH = 250_000;
 /** During an outage, older reports are dropped. */
@@ -70,6 +72,8 @@ export class Recorder {
   /** For the subjects on which this process has worked since its last report. */
   #probes = new Map<Subject, BacklogProbe>();
   #counters = new Map<Subject, { readonly count: AddedCounter; readonly at: Instant }>();
+  /** A count that begins later could not be reported, and no other process would repeat it. */
+  #countsUntil: number = Number.POSITIVE_INFINITY;
   #timer: Disposable | undefined;
   #sending: Promise<void> = Promise.resolve();
   #merging: Promise<void> | undefined;
@@ -89,10 +93,14 @@ export class Recorder {
       shutdown.closed.throwIfAborted();
       return send();
     });
+    const flushAtClose = (): Promise<void> | undefined => {
+      this.#countsUntil = Math.min(this.#countsUntil, env.clock.monotonic() + LAST_COUNT_MS);
+      return this.#flush();
+    };
     shutdown.join({
       // As a cleanup, the write shares its time with the others, so that an outage does not delay `close()` twice.
-      flush: () => void (this.#workers.size === 0 && shutdown.track(Promise.resolve(this.#flush()))),
-      release: () => (this.#open.size > 0 || this.#unconfirmed > 0 ? this.#flush() : undefined),
+      flush: () => void (this.#workers.size === 0 && shutdown.track(Promise.resolve(flushAtClose()))),
+      release: () => (this.#open.size > 0 || this.#unconfirmed > 0 ? flushAtClose() : undefined),
     });
   }
 
@@ -127,9 +135,10 @@ export class Recorder {
     await this.uncommitted.confirm(add);
     const counters = [...this.#counters].filter(([subject]) => isWanted(subject));
     // After a failure, a later report has those additions.
-    await readEach(counters, async ([subject, { count, at }]) =>
-      add(subject, { count: await count(at).catch(() => 0), at }),
-    );
+    await readEach(counters, async ([subject, { count, at }]) => {
+      if (this.#context.env.clock.monotonic() >= this.#countsUntil) return;
+      add(subject, { count: await count(at).catch(() => 0), at });
+    });
   }
 
   /** Returns the figures to add to, which will be written within a minute. */

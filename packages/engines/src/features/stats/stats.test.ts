@@ -103,6 +103,30 @@ test('a process writes once a minute and at shutdown, and not while it is idle',
   expect(await addedTo('a')).toBe(10);
 });
 
+test('close() writes the figures although counting the events of all streams would take too long', async () => {
+  const { backend: real, context } = shared;
+  const requests = vi.fn();
+  const records = intercept(real.records, async (_method, _subject, send) => {
+    requests();
+    await sleep(context.env, 100);
+    return send();
+  });
+  const backend = viewOf(real, (name) => (name === 'records' ? records : Reflect.get(real, name)));
+  const distant = new Coordinator(backend, context.env, undefined, QUIET);
+  await box.result(distant.queue('mail').add(0));
+  const names = Array.from({ length: 500 }, (_, n) => `stream-${n}`);
+  await box.result(Promise.all(names.map((name) => distant.stream(name).append([{ key: 'a', body: 0 }]))));
+  await box.result(distant.close());
+  requests.mockClear();
+  await box.advance(10_000);
+  expect(await addedTo('mail')).toBe(1);
+  expect(requests).not.toHaveBeenCalled();
+
+  // No event has been marked as counted without being reported.
+  for (const name of names) await shared.stream(name).append([{ key: 'a', body: 1 }]);
+  for (const name of names) expect((await shared.stream(name).stats()).total.added).toBe(2);
+});
+
 test('with stats: false nothing is recorded, but the figures of others can be read', async () => {
   const silent = box.instance({ stats: false });
   await silent.queue('mail').add(0);
