@@ -1,7 +1,7 @@
 /** Runs the operations of all scenes at two sizes, and reports those whose cost grows faster than it may. */
 import { type Backend, Coordinator } from '@quorate/engines';
 import type { Env } from '@quorate/env';
-import type { Growth, Scene } from './scene.fixture.ts';
+import { type Growth, type Scene, until } from './scene.fixture.ts';
 import { SCENES } from './scenes.fixture.ts';
 
 /**
@@ -54,7 +54,7 @@ export function sizeOf(value: unknown): number {
 }
 
 /**
- * Returns a view of `target` that calls `start` for each call. When an asynchronous call has ended, the function that
+ * Returns a view of `target` that calls `start` for each asynchronous call. When the call has ended, the function that
  * `start` has returned gets the size of its arguments and its result.
  */
 export function observed<T extends object>(
@@ -67,13 +67,13 @@ export function observed<T extends object>(
     if (nested.includes(name) && member !== undefined) return observed(member as object, start);
     if (typeof member !== 'function') return member;
     return (...args: unknown[]) => {
-      const report = start();
       const result: unknown = member.apply(target, args);
-      if (result instanceof Promise)
-        result.then(
-          (value) => report(sizeOf([args, value])),
-          () => report(0),
-        );
+      if (!(result instanceof Promise)) return result;
+      const report = start();
+      result.then(
+        (value) => report(sizeOf([args, value])),
+        () => report(0),
+      );
       return result;
     };
   };
@@ -87,11 +87,20 @@ async function measure(site: Site, scene: Scene, size: number, costs: Map<string
   const coordinator = (backend: Backend<unknown>): Coordinator<unknown> =>
     new Coordinator(backend, env, undefined, { onWarning() {}, handleSignals: false });
   const subjectOf = (shared: Coordinator<unknown>) => ({ ...(scene.open(shared) as object), shared, env, size });
+  let unanswered = 0;
+  const track = () => {
+    unanswered += 1;
+    return (): void => {
+      unanswered -= 1;
+    };
+  };
   {
-    await using filling = coordinator(site.connect());
+    await using filling = coordinator(observed(site.connect(), track, PORTS));
     if (scene.needs !== undefined && !filling.capabilities.includes(scene.needs)) return;
     await scene.fill(subjectOf(filling));
   }
+  // On a loaded machine, `close()` stops waiting for the last statistics. Their cost is not that of the first operation.
+  await until(env, () => unanswered === 0);
   await site.settle?.();
 
   const ports = { requests: 0, rounds: 0, bytes: 0 };

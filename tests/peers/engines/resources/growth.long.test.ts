@@ -1,5 +1,6 @@
 /** The check of tests/growth on each server. growth.test.ts has Redis, and tests/sqlite has SQLite. */
 import { mkdtempSync, rmSync } from 'node:fs';
+import type { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Backend, Coordinator } from '@quorate/engines';
@@ -89,19 +90,26 @@ describe('no operation costs more than its work', () => {
   test.each(mysqlOrSkipped().slice(0, 1))('on $name', async (mysqlProgram) => {
     const { host, port } = await started(MysqlServer.start(mysqlProgram));
     const observer = createPool({ host, port, user: 'root', connectionLimit: 1 });
+    // The server adds to `Bytes_sent` after it has sent them, and so sometimes during the next operation.
+    let received = 0;
     async function totals(): Promise<Cost> {
       const [rows] = await observer.query<RowDataPacket[]>(`show global status
-        where Variable_name regexp '^(Questions|Bytes_sent|Handler_read_(key|next|prev))$'`);
+        where Variable_name regexp '^(Questions|Handler_read_(key|next|prev))$'`);
       const sum = (prefix: string): number =>
         rows
           .filter((row) => row['Variable_name'].startsWith(prefix))
           .reduce((all, row) => all + Number(row['Value']), 0);
-      return { statements: sum('Questions'), received: sum('Bytes_sent'), work: sum('Handler') };
+      return { statements: sum('Questions'), received, work: sum('Handler') };
     }
     await expectNoExcess({
       async withSite(database, use) {
         await observer.query(`create database ${database}`);
         const pool = createPool({ host, port, user: 'root', database });
+        pool.on('connection', (connection) => {
+          (connection as unknown as { stream: Socket }).stream.on('data', (data: Buffer) => {
+            received += data.length;
+          });
+        });
         await use(await siteOf(() => mysql(pool, QUIET), { totals })).finally(() => pool.end());
       },
     }).finally(() => observer.end());
