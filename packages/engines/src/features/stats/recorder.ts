@@ -17,7 +17,7 @@ import { type Addition, Uncommitted } from './uncommitted.ts';
 const SPREAD_MS = 1000;
 /** How long a stopping worker waits for the last write. */
 const LAST_WRITE_MS = 1000;
-/** How long `close()` goes on counting the events of streams. The rest of `LAST_WRITE_MS` is for the report. */
+/** How long `close()` goes on reading what has been added. The rest of `LAST_WRITE_MS` is for the report. */
 const LAST_COUNT_MS = LAST_WRITE_MS / 2;
 /** More figures than this, as from thousands of queues, take several reports. */
 const REPORT_MAX_LENGTH = 250_000;
@@ -88,7 +88,7 @@ export class Recorder {
   constructor(context: Context<unknown>) {
     const { env, backend, shutdown } = context;
     this.#context = context;
-    this.uncommitted = new Uncommitted(context);
+    this.uncommitted = new Uncommitted(context, () => this.#mayCount);
     this.#records = intercept(withTimeouts(env, backend.records), async (_method, _subject, send) => {
       shutdown.closed.throwIfAborted();
       return send();
@@ -102,6 +102,10 @@ export class Recorder {
       flush: () => void (this.#workers.size === 0 && shutdown.track(Promise.resolve(flushAtClose()))),
       release: () => (this.#open.size > 0 || this.#unconfirmed > 0 ? flushAtClose() : undefined),
     });
+  }
+
+  get #mayCount(): boolean {
+    return this.#context.env.clock.monotonic() < this.#countsUntil;
   }
 
   /** The time of the open figures. It does not jump when the server's clock is read: they are all corrected later. */
@@ -136,8 +140,7 @@ export class Recorder {
     const counters = [...this.#counters].filter(([subject]) => isWanted(subject));
     // After a failure, a later report has those additions.
     await readEach(counters, async ([subject, { count, at }]) => {
-      if (this.#context.env.clock.monotonic() >= this.#countsUntil) return;
-      add(subject, { count: await count(at).catch(() => 0), at });
+      if (this.#mayCount) add(subject, { count: await count(at).catch(() => 0), at });
     });
   }
 

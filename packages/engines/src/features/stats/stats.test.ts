@@ -8,6 +8,7 @@ import { type Sandbox, sandbox } from '../../testing/sandbox.ts';
 import { errorGroupOf } from './error-groups.ts';
 import { Histogram } from './histogram.ts';
 import { Merging } from './merging.ts';
+import { Meter } from './meter.ts';
 import { writeStats } from './samples.ts';
 
 const [MINUTE_MS, HOUR_MS, DAY_MS] = [60_000, 3_600_000, 86_400_000];
@@ -125,6 +126,17 @@ test('close() writes the figures although counting the events of all streams wou
   // No event has been marked as counted without being reported.
   for (const name of names) await shared.stream(name).append([{ key: 'a', body: 1 }]);
   for (const name of names) expect((await shared.stream(name).stats()).total.added).toBe(2);
+});
+
+test('close() writes the figures although looking up the jobs of all transactions would take too long', async () => {
+  const { backend: real, context } = shared;
+  const queues = intercept(real.queues!, (_method, _subject, send) => sleep(context.env, 100).then(send));
+  const backend = viewOf(real, (name) => (name === 'queues' ? queues : Reflect.get(real, name)));
+  const distant = new Coordinator(backend, context.env, undefined, QUIET);
+  for (let n = 0; n < 50; n++) Meter.of(distant.context, `queue/mail-${n}`)!.addedJobs(['missing'], true);
+  await box.result(distant.close());
+  // The first job was looked up. The last one is taken as committed.
+  expect([await addedTo('mail-0'), await addedTo('mail-49')]).toEqual([0, 1]);
 });
 
 test('with stats: false nothing is recorded, but the figures of others can be read', async () => {

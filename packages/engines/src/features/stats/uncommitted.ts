@@ -23,12 +23,15 @@ export interface Addition {
 
 export class Uncommitted {
   readonly #context: Context<unknown>;
+  readonly #mayRead: () => boolean;
   /** By the stored id of one of their jobs, so that a transaction that is repeated with the same ids counts once. */
   readonly #additions = new Map<Subject, Map<string, Addition>>();
   readonly #brief = new Set<Subject>();
 
-  constructor(context: Context<unknown>) {
+  /** @param mayRead Returns false once `close()` has no more time for lookups. */
+  constructor(context: Context<unknown>, mayRead: () => boolean) {
     this.#context = context;
+    this.#mayRead = mayRead;
   }
 
   get isEmpty(): boolean {
@@ -72,12 +75,13 @@ export class Uncommitted {
     }
   }
 
-  /** Returns the jobs that do not exist, or none if they may have finished and been deleted. */
+  /** Returns the jobs that do not exist, or none if they may have been deleted or there is no time to look. */
   async #missing(subject: Subject, ids: readonly string[]): Promise<ReadonlySet<string>> {
     const { env, backend, serverClock, shutdown } = this.#context;
     const missing = new Set(ids);
     for (let from = 0; from < ids.length; from += IDS_PER_READ) {
       shutdown.closed.throwIfAborted();
+      if (!this.#mayRead()) return new Set();
       const get = () => backend.queues!.get(queueOfSubject(subject), ids.slice(from, from + IDS_PER_READ), 0);
       for (const { id } of await withTimeout(env, REQUEST_TIMEOUT_MS, 'reading jobs', get)) missing.delete(id);
     }
