@@ -99,7 +99,7 @@ async function measure(site: Site, scene: Scene, size: number, costs: Map<string
     if (scene.needs !== undefined && !filling.capabilities.includes(scene.needs)) return;
     await scene.fill(subjectOf(filling));
   }
-  // On a loaded machine, `close()` stops waiting for the last statistics. Their cost is not that of the first operation.
+  // On a loaded machine, requests for statistics can outlast `close()`. They must not count towards an operation.
   await until(env, () => unanswered === 0);
   await site.settle?.();
 
@@ -152,7 +152,7 @@ export async function excessiveGrowth(
     Object.entries(scene.operations).flatMap(([name, operation]) => {
       const growth = exceptions[name] ?? operation.growth;
       return (Object.entries(large.get(name) ?? {}) as [Unit, number][]).flatMap(([unit, cost]) => {
-        // Among so few rows, a database prefers to scan, and the bounded sweeps of old rows have not reached their bound.
+        // Among so few rows, a database prefers to scan, and the sweeps of old rows have not reached their limit.
         if (unit === 'work' && scene.size === 'few') return [];
         // The other kinds have a bound on their requests.
         if (unit === 'rounds' && (growth === 'flat' || growth === 'paged')) return [];

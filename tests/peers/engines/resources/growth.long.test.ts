@@ -90,7 +90,7 @@ describe('no operation costs more than its work', () => {
   test.each(mysqlOrSkipped().slice(0, 1))('on $name', async (mysqlProgram) => {
     const { host, port } = await started(MysqlServer.start(mysqlProgram));
     const observer = createPool({ host, port, user: 'root', connectionLimit: 1 });
-    // The server adds to `Bytes_sent` after it has sent them, and so sometimes during the next operation.
+    // Counted at the client, because the server's `Bytes_sent` can lag until the next operation.
     let received = 0;
     async function totals(): Promise<Cost> {
       const [rows] = await observer.query<RowDataPacket[]>(`show global status

@@ -17,7 +17,7 @@ import { type Addition, Uncommitted } from './uncommitted.ts';
 const SPREAD_MS = 1000;
 /** How long a stopping worker waits for the last write. */
 const LAST_WRITE_MS = 1000;
-/** How long `close()` goes on reading what has been added. The rest of `LAST_WRITE_MS` is for the report. */
+/** How long `close()` keeps counting added jobs and events. The rest of `LAST_WRITE_MS` is for writing the report. */
 const LAST_COUNT_MS = LAST_WRITE_MS / 2;
 /** More figures than this, as from thousands of queues, take several reports. */
 const REPORT_MAX_LENGTH = 250_000;
@@ -72,7 +72,10 @@ export class Recorder {
   /** For the subjects on which this process has worked since its last report. */
   #probes = new Map<Subject, BacklogProbe>();
   #counters = new Map<Subject, { readonly count: AddedCounter; readonly at: Instant }>();
-  /** A count that begins later could not be reported, and no other process would repeat it. */
+  /**
+   * The monotonic time after which no count may begin. `close()` sets it, to leave time for the report. Counting marks
+   * a stream's events as counted, so they would be lost from the statistics if the report were not written.
+   */
   #countsUntil: number = Number.POSITIVE_INFINITY;
   #timer: Disposable | undefined;
   #sending: Promise<void> = Promise.resolve();
@@ -181,7 +184,7 @@ export class Recorder {
     const probes = Map.groupBy(this.#probes.keys(), (subject) => this.#probes.get(subject)!);
     for (const [probe, subjects] of probes) {
       const backlogs = await probe(this.#context, subjects).catch(() => []);
-      // A stopping worker has written the figures meanwhile.
+      // A stopping worker has written the figures during the probe.
       if (this.#timer !== timer) return;
       for (const [subject, part, backlog] of backlogs)
         this.#open.get(subject)?.boundedTally(part, minute).measured(backlog);
