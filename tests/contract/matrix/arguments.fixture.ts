@@ -26,6 +26,7 @@ const NOT_FILTERS = new Set([
     'onSkipped',
     'afterUndone',
     'calls',
+    'outOfOrder',
     'copies',
     'waitForDisk',
     'waitForPeers',

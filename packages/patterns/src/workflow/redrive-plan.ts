@@ -31,6 +31,8 @@ export interface PlannedCall {
    * - `succeeded`, `handled`: it has succeeded, or has failed and the function has gone on.
    * - `failed`, `unfinished`: it has failed, or has no result because it was cancelled or interrupted.
    * - `signal`: it is a receive or a `waitFor`, and gets its signal or its event again.
+   * - `signal-after-compensated`: it got a signal or an event after a call that was undone. With `repeat`, it waits for
+   *   a new one.
    * - `compensated`, `rewound`: it was undone, or `fromStep` covers it.
    * - `on-failure`, `cleanup`: it is a wait or another call that has cleaned up after the failure.
    * - `after-compensated`: it came after a call that was undone, and may depend on that call.
@@ -43,6 +45,7 @@ export interface PlannedCall {
     | 'failed'
     | 'unfinished'
     | 'signal'
+    | 'signal-after-compensated'
     | 'compensated'
     | 'rewound'
     | 'on-failure'
@@ -52,6 +55,8 @@ export interface PlannedCall {
     | 'after-failure';
   /** Whether the caller must decide first. The action is then that of `afterUndone: 'keep'`. */
   readonly isUndecided: boolean;
+  /** Whether it has failed. If it is kept, it throws its recorded error. */
+  readonly hasFailed: boolean;
   /** For a child that was started, its workflow. */
   readonly workflow: string | undefined;
   /** Whether it has no outcome. */
@@ -68,9 +73,14 @@ export interface RedrivePlan {
 
 type Reason = PlannedCall['reason'];
 
-const RETRIED: readonly Reason[] = ['failed', 'unfinished', 'signal'];
+const RETRIED: readonly Reason[] = ['failed', 'unfinished', 'signal', 'signal-after-compensated'];
 const REPEATED: readonly Reason[] = ['compensated', 'rewound', 'on-failure', 'cleanup'];
-const DOUBTFUL: readonly Reason[] = ['after-compensated', 'before-cleanup', 'after-failure'];
+const DOUBTFUL: readonly Reason[] = [
+  'after-compensated',
+  'signal-after-compensated',
+  'before-cleanup',
+  'after-failure',
+];
 
 const hasFailed = <E>({ outcome }: Span<E>): boolean => outcome?.kind === 'failed';
 const isReached = <E>({ first }: Span<E>): boolean => Number.isFinite(first);
@@ -105,8 +115,14 @@ export function planRedrive<E>(
   // With `fromStep`, the caller has said up to where the calls hold.
   const hasCleanedUp = rewound === undefined && spans.some((span) => failure.isCleanup(span));
   const mayShift = shiftable(spans, failure);
+  // A signal can answer a call before that call has its result, as a webhook can overtake a response.
+  const undoneFrom = least(spans, ({ isCompensated, after }) => (isCompensated ? after : Infinity));
+  const mayBeSpent = (span: Span<E>): boolean =>
+    hasSignal(span) && span.hasGivenBack !== true && span.ordinal > undoneFrom;
   const reasonOf = (span: Span<E>, index: number): Reason => {
     if (span.isCompensated) return 'compensated';
+    // A rewound receive gets its signal again, so `fromStep` does not decide this.
+    if (mayBeSpent(span)) return 'signal-after-compensated';
     if (rewoundAt >= 0 && index >= rewoundAt) return 'rewound';
     if (failure.isCleanup(span)) return 'cleanup';
     if (failure.hasCaused(span)) return 'on-failure';
@@ -133,18 +149,24 @@ export function planRedrive<E>(
       afterUndone === undefined
         ? isDoubtful || (hasCleanedUp && reason === 'cleanup')
         : afterUndone === 'keep' && mayShift(span, reason);
-    return { id: span.id, action, reason, isUndecided, workflow: span.workflow, isOpen: span.outcome === undefined };
+    const { id, workflow, outcome } = span;
+    return { id, action, reason, isUndecided, hasFailed: hasFailed(span), workflow, isOpen: outcome === undefined };
   });
   const cutFor = (index: number): number => {
     const [span, { action }] = [spans[index]!, calls[index]!];
-    return action === 'repeat' ? span.first : action === 'retry' && hasFailed(span) ? span.end : Infinity;
+    if (action === 'repeat' || index === rewoundAt) return span.first;
+    return action === 'retry' && hasFailed(span) ? span.end : Infinity;
   };
   const cut = Math.min(endingOf(journal.entries), least(spans.keys(), cutFor));
   // A call that was cancelled or has taken a signal before the cut is replayed like any other.
   const planned = calls.map(
     (call, index): PlannedCall => (spans[index]!.end < cut ? { ...call, action: 'keep' } : call),
   );
-  return { calls: planned, stored: { cut, actions: planned.map(({ action }) => ACTION_LETTERS[action]).join('') } };
+  const actions = planned.map(({ action }) => ACTION_LETTERS[action]).join('');
+  const spent = planned.flatMap(({ action, reason }, index) =>
+    action === 'repeat' && reason === 'signal-after-compensated' ? index : [],
+  );
+  return { calls: planned, stored: { cut, actions, ...(spent.length > 0 && { spent }) } };
 }
 
 /**

@@ -28,6 +28,8 @@ export interface ContinuedJournal<E = unknown> {
   readonly epochs: Map<string, number>;
   /** The calls that have failed or were cancelled, and continue under their old identity. */
   readonly retried: Set<string>;
+  /** The outcomes whose signals or events still count as received, although they are not among those entries. */
+  readonly spent: WorkflowCallEntry<E>[];
 }
 
 /** The entries of one call. */
@@ -45,6 +47,8 @@ export interface Span<E> {
   workflow?: string | undefined;
   isCleanup: boolean;
   isCompensated: boolean;
+  /** Set if it has lost a race, and has given its signal or its event back to the run. */
+  hasGivenBack?: true;
 }
 
 /** The letters of the `actions` of a `redriven` entry. */
@@ -75,6 +79,8 @@ export const hasSignal = <E>({ id, outcome }: Span<E>): boolean =>
 export function spansOf<E>({ entries, kept }: ContinuedJournal<E>): Span<E>[] {
   const spans = new Map<string, Span<E>>();
   const compensated = new Set<string>();
+  /** The latest call that has taken the signal at a position of the inbox. */
+  const takers = new Map<number, Span<E>>();
   let outcomes = 0;
   const add = (entry: WorkflowCallEntry<E>, first: number, after: number): Span<E> => {
     const key = workflowCallKey(entry.call);
@@ -84,9 +90,14 @@ export function spansOf<E>({ entries, kept }: ContinuedJournal<E>): Span<E>[] {
     span.isCleanup ||= entry.isCleanup === true;
     if (entry.kind === 'waiting') span.workflow = entry.workflow;
     if (OUTCOMES.includes(entry.kind)) span.outcome = entry;
+    if (entry.message !== undefined) takers.set(entry.message, span);
     return span;
   };
   for (const [index, entry] of entries.entries()) {
+    if (entry.kind === 'unread' || entry.kind === 'untaken') {
+      const loser = entry.kind === 'unread' ? takers.get(entry.signal) : spans.get(entry.waitFor);
+      if (loser !== undefined) loser.hasGivenBack = true;
+    }
     if (!('call' in entry)) continue;
     if (workflowTraitsOf(entry.call).isCalled) {
       const span = add(entry, index, entry.after ?? outcomes);
@@ -106,6 +117,7 @@ export function continuedJournal<E>(stored: readonly WorkflowEntry<E>[]): Contin
     origins: new Map(),
     epochs: new Map(),
     retried: new Set(),
+    spent: [],
   };
   for (const entry of stored) {
     if (entry.kind === 'redriven') apply(journal, entry);
@@ -118,7 +130,8 @@ export function continuedJournal<E>(stored: readonly WorkflowEntry<E>[]): Contin
 function apply<E>(journal: ContinuedJournal<E>, redrive: WorkflowRedrive): void {
   const { entries, kept, origins, epochs, retried } = journal;
   const spans = spansOf(journal);
-  const { cut, actions } = redrive.plan ?? impliedPlan(entries, spans, redrive);
+  const { cut, actions, spent = [] } = redrive.plan ?? impliedPlan(entries, spans, redrive);
+  for (const index of spent) journal.spent.push(spans[index]!.outcome!);
   const replayed = new Set<string>();
   for (const [index, { id, end, outcome }] of spans.entries()) {
     const key = workflowCallKey(id);

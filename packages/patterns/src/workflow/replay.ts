@@ -142,6 +142,11 @@ export class WorkflowReplay<E = unknown> {
     }
   }
 
+  /** Keeps the signal at this position of the inbox from being received, because a redrive has withheld it. */
+  withhold(position: number): void {
+    this.#agenda.inbox.consume(position);
+  }
+
   /** Adds the next messages of the inbox, if any. It had no others at `asOfMs`. */
   received(messages: readonly WorkflowMessage<E>[], asOfMs: number): void {
     assert(!Number.isNaN(asOfMs), 'asOfMs must be a number');

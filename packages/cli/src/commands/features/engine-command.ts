@@ -27,6 +27,7 @@ export interface ListingFlags {
   readonly fromStep?: string;
   readonly afterUndone?: 'keep' | 'repeat';
   readonly calls?: 'failed';
+  readonly outOfOrder?: boolean;
   readonly dryRun?: boolean;
   readonly dedupeKey?: string;
   readonly startWith?: string;

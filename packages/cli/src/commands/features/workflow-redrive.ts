@@ -14,13 +14,15 @@ export const redriveOptions = (): Option[] => [
     'repeat',
   ]),
   new Option('--calls <which>', 'make redrive repeat all failed calls, even handled ones').choices(['failed']),
+  new Option('--out-of-order', 'redrive even if that can overwrite the work of a later run with the same key'),
   new Option('--dry-run', 'make redrive print its plan, and change nothing'),
 ];
 
 const withFlags = (text: string): string =>
   withoutControls(text)
     .replace('Pass fromStep', 'Pass --from-step')
-    .replace('set afterUndone', 'set --after-undone')
+    .replace('et afterUndone', 'et --after-undone')
+    .replace('Set outOfOrder', 'Pass --out-of-order')
     .replace("calls: 'failed'", '--calls failed');
 
 function describe({ calls, summary, refusal }: WorkflowRedrivePlan): string {
@@ -44,20 +46,21 @@ async function unchangeable(workflow: WorkflowRuns, id: string): Promise<Error> 
 }
 
 async function redriveOne(workflow: WorkflowRuns, id: string, flags: ListingFlags): ReturnType<Action['run']> {
-  const { fromStep, afterUndone, calls, dryRun } = flags;
+  const { fromStep, afterUndone, calls, outOfOrder, dryRun } = flags;
   const { name } = workflow;
   refuseFilter(flags);
-  const plan = await workflow.redrivePlan(id, { fromStep, afterUndone, calls });
+  const plan = await workflow.redrivePlan(id, { fromStep, afterUndone, calls, outOfOrder });
   if (plan === undefined) throw await unchangeable(workflow, id);
   if (dryRun === true) return { message: describe(plan), object: { name, id, ...plan } };
   if (plan.refusal !== undefined) throw new Error(withFlags(plan.refusal));
-  if (!(await workflow.redrive(id, { fromStep, afterUndone, calls }))) throw await unchangeable(workflow, id);
+  if (!(await workflow.redrive(id, { fromStep, afterUndone, calls, outOfOrder })))
+    throw await unchangeable(workflow, id);
   const summary = plan.calls.length === 0 ? '' : `\n${withFlags(plan.summary)}`;
   return { message: `workflow ${name}: resumed 1 run${summary}`, object: { name, id, count: 1 } };
 }
 
 async function redriveAll(workflow: WorkflowRuns, flags: ListingFlags): ReturnType<Action['run']> {
-  const { fromStep, afterUndone, calls, dryRun, state = 'stuck' } = flags;
+  const { fromStep, afterUndone, calls, outOfOrder, dryRun, state = 'stuck' } = flags;
   const { name } = workflow;
   if (fromStep !== undefined || dryRun === true)
     throw new SettingsError(`${dryRun === true ? '--dry-run' : '--from-step'} needs the id of one run`);
@@ -66,7 +69,7 @@ async function redriveAll(workflow: WorkflowRuns, flags: ListingFlags): ReturnTy
     skipped.push(id);
     writeError(`quorate: ${withFlags(message)}\n`);
   };
-  const count = await workflow.redriveAll(filterOf(flags), { afterUndone, calls, onSkipped });
+  const count = await workflow.redriveAll(filterOf(flags), { afterUndone, calls, outOfOrder, onSkipped });
   const message = `workflow ${name}: resumed ${pluralize(count, 'run')}${skipped.length > 0 ? `, and skipped ${skipped.length}` : ''}`;
   if (count > 0) return { message, object: { name, count, ...(skipped.length > 0 && { skipped }) } };
   throw new Error(
@@ -79,7 +82,7 @@ export const redrive: Action = {
   arguments: ['<name>', '<id | --all>'],
   description: 'let a stuck or failed run continue, or rewind a run with --from-step',
   isLong: true,
-  flags: [...FILTER_FLAGS, 'fromStep', 'afterUndone', 'calls', 'dryRun'],
+  flags: [...FILTER_FLAGS, 'fromStep', 'afterUndone', 'calls', 'outOfOrder', 'dryRun'],
   run(shared, [name, id], time, flags) {
     const workflow = shared.admin.workflow(name!, time);
     return id === undefined ? redriveAll(workflow, flags) : redriveOne(workflow, id, flags);

@@ -114,11 +114,17 @@ export interface WorkflowRedriveOptions {
   readonly state?: WorkflowRunState | undefined;
   /**
    * Whether to keep or repeat the calls whose effects may have been undone, for example by a compensation. If the run
-   * has any and this option is not set, the redrive is refused.
+   * has any and this option is not set, the redrive is refused. A signal or an event that was received after a
+   * compensated call is delivered again with `keep`. With `repeat`, the run waits for a new one.
    */
   readonly afterUndone?: 'keep' | 'repeat' | undefined;
   /** With `failed`, every failed call runs again, even if the function has handled its failure. */
   readonly calls?: 'failed' | undefined;
+  /**
+   * Redrives the run although a later run with its ordered key has completed, has begun or is next in line. The run can
+   * then overwrite that run's work. Default false, which refuses such a redrive.
+   */
+  readonly outOfOrder?: boolean | undefined;
 }
 
 /** Options of {@link Workflow.work}. */

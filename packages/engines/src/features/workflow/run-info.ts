@@ -214,7 +214,8 @@ const WAIT_ENDED = 'the wait that it was sent to has ended';
 export function unreadOf({ job, journal, inbox }: Lists): Signal[] {
   const data: Partial<RunData> = JSON.parse(job.data) ?? {};
   const unread = new UnreadSignals();
-  for (const entry of continuedJournal(journal).entries) unread.addEntry(entry);
+  const { spent, entries } = continuedJournal(journal);
+  for (const entry of [...spent, ...entries]) unread.addEntry(entry);
   for (const [position, message] of inbox.entries()) unread.addMessage(message, isObsolete(data, message, position));
   const signals = Array.from(unread.positions, (position) => inbox[position] as Signal);
   // A restart copies unreceived signals to the end of the inbox, possibly after newer ones. So sort by send time.

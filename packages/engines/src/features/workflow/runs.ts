@@ -389,7 +389,8 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
    * that step. Returns false for a run in another state.
    *
    * Rejects with `refused` and the reason `redrive-undecided` if the redrive would reuse the results of calls whose
-   * effects may have been undone. Then pass `afterUndone` or `fromStep`.
+   * effects may have been undone. Then pass `afterUndone` or `fromStep`. It also rejects if the run could overwrite the
+   * work of a later run with its ordered key, unless you pass `outOfOrder`.
    */
   async redrive(id: string, options: WorkflowRedriveOptions = {}): Promise<boolean> {
     const proposal = await proposalFor(this.store, this.jobId(id), options);

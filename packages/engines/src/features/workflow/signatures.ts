@@ -23,7 +23,7 @@ const CONDITIONS = {
   ...FINISH_FILTER,
 } as const;
 const SELECTION = { ...CONDITIONS, state: FILTER } as const;
-const CHOICES = { afterUndone: true, calls: true } as const;
+const CHOICES = { afterUndone: true, calls: true, outOfOrder: true } as const;
 const REDRIVE = { ...CHOICES, fromStep: true, state: true } as const;
 const SIGNAL_VALUE = new Defined('the value of the signal');
 

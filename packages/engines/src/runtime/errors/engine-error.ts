@@ -51,7 +51,7 @@ export type EngineErrorCode =
  * - `run-finished`: the workflow's run has ended, so it cannot receive a signal.
  * - `run-unfinished`: the run or job has to end before it can be deleted, or before its schedule can run again.
  * - `request-rejected`, `request-unanswered`: the run has rejected the request, or has restarted without replying.
- * - `redrive-undecided`: a redrive would keep calls that may no longer hold. Pass `fromStep` or `afterUndone`.
+ * - `redrive-undecided`: a redrive would keep calls that may no longer hold, or overwrite a later run's work.
  * - `job-postponed`: thrown by `job.postpone()`, to end the handler.
  * - `job-stopping`: a cancelled job with this id is still running. Add the job again when its handler has stopped.
  * - `trimmed`: the events of a stream, or the chunks of a run's output, that the reader needs next are gone.

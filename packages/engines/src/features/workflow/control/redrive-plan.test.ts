@@ -100,17 +100,15 @@ test.each<[string, Run, string[], WorkflowRedriveOptions, string[]]>([
   ['a cleanup', build, ['directory', 'remove'], { fromStep: 'bad' }, ['bad 2', 'remove 2']],
   ['a collected error', collecting(['a', 'bad', 'b']), ['b'], { afterUndone: 'keep' }, ['bad 1']],
   ['a collected error', collecting(['a', 'bad', 'b']), ['b'], { afterUndone: 'repeat' }, ['bad 1', 'b 2']],
-  ...[
-    (error: Error) => error,
-    (cause: Error) => new Error('no', { cause }),
-    ({ message }: Error) => new Error(`no: ${message}`),
-  ].map((wrap): [string, Run, string[], WorkflowRedriveOptions, string[]] => [
-    'a catch block',
-    (step) => withStatus(step, wrap)(step('bad')),
-    ['status'],
-    { afterUndone: 'repeat' },
-    ['bad 1', 'paid 1'],
-  ]),
+  ...[(error: Error) => error, (cause: Error) => new Error('no', { cause })].map(
+    (wrap): [string, Run, string[], WorkflowRedriveOptions, string[]] => [
+      'a catch block',
+      (step) => withStatus(step, wrap)(step('bad')),
+      ['status'],
+      { afterUndone: 'repeat' },
+      ['bad 1', 'paid 1'],
+    ],
+  ),
   [
     'a catch block around concurrent calls',
     (step) => withStatus(step)(Promise.all([step('bad'), step('other')])),
@@ -288,6 +286,61 @@ test('a redrive that runs nothing again says so, and calls: failed repeats a han
     await flow.result('r');
     expect(services.log).toEqual(['bad 1', 'report 2']);
   }));
+
+test('an error that only quotes the message of a failed call is not caused by it, and the plan says so', () =>
+  simulated(async ({ shared }) => {
+    const { flow } = await failed(shared, async (step) => {
+      const error = await step('bad').catch((error: Error) => error);
+      await step('account', { undo: true });
+      if (error instanceof Error) throw new Error(`no: ${error.message}`);
+    });
+    const { calls, summary, refusal } = (await flow.redrivePlan('r'))!;
+    expect(calls[0]).toMatchObject({ name: 'bad', action: 'keep', reason: 'handled', hasFailed: true });
+    expect(summary).toContain(`runs again only with calls: 'failed': step "bad"`);
+    expect(refusal).toBeUndefined();
+  }));
+
+test.each([
+  ['signal', {}],
+  ['signal', { fromStep: 'checkout' }],
+  ['event', {}],
+] as const)('a %s that came after a compensated call is used again only on request: %j', (kind, rewind) =>
+  simulated(async ({ shared, pass }) => {
+    const services = new Services('ship');
+    const payments = shared.stream<string>('payments');
+    const orders = shared.workflow('orders', async (wf) => {
+      const payment =
+        kind === 'signal' ? wf.receive('paid') : wf.waitFor('paid', payments, { key: wf.id }).then(({ body }) => body);
+      await services.step(wf, 'checkout', { undo: true });
+      const paid = await payment;
+      await services.step(wf, 'ship');
+      return paid;
+    });
+    const pay = async (id: string, body: string): Promise<void> => {
+      if (kind === 'signal') await orders.signal(id, 'paid', body, { dedupeKey: body });
+      else await payments.append([{ key: id, body, id: `${id}-${body}` }]);
+      await pass(5000);
+    };
+    orders.work();
+    for (const id of ['keep', 'repeat']) {
+      await orders.start(id);
+      await pass(1000);
+      await pay(id, 'first');
+      await expect(orders.redrive(id, rewind)).rejects.toThrow('"paid" got a signal or an event after a call');
+    }
+    // A withheld payment stays withheld through a further redrive.
+    await orders.redrive('repeat', { ...rewind, afterUndone: 'repeat' });
+    await pay('repeat', 'second');
+    services.repair();
+    for (const afterUndone of ['keep', 'repeat'] as const)
+      await orders.redrive(afterUndone, { ...rewind, afterUndone });
+    await pay('repeat', 'first');
+    expect(await orders.get('repeat')).toMatchObject({ state: 'waiting', signals: [] });
+    await pay('repeat', 'third');
+    expect([await orders.result('keep'), await orders.result('repeat')]).toEqual(['first', 'third']);
+    expect((await orders.replay(['keep', 'repeat'])).mismatches).toEqual([]);
+  }),
+);
 
 test('the decision covers the children that continue, and a deleted child is not started again', () =>
   simulated(async ({ shared }) => {

@@ -17,7 +17,7 @@ import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { EngineError, invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
 import type { WorkflowRedriveOptions } from '../options.ts';
-import type { WorkflowStepInfo } from '../run-info.ts';
+import type { WorkflowRunState, WorkflowStepInfo } from '../run-info.ts';
 import { type ChildRun, type Entry, isNote, jobIdOf, keyOf, type RunData, stepKeyOf } from '../storage/format.ts';
 import { listStartsOf, nextEpochOf } from '../storage/generations.ts';
 import { type RunStore, RunStores } from '../storage/run-store.ts';
@@ -25,7 +25,7 @@ import { type RunStore, RunStores } from '../storage/run-store.ts';
 /** One call in a {@link WorkflowRedrivePlan}. */
 export interface WorkflowPlannedCall
   extends Pick<WorkflowStepInfo, 'type' | 'name' | 'occurrence'>,
-    Pick<PlannedCall, 'action' | 'reason' | 'isUndecided'> {
+    Pick<PlannedCall, 'action' | 'reason' | 'isUndecided' | 'hasFailed'> {
   /** The idempotency key of a step or transaction after the redrive, or the id of a child's run. */
   readonly key: string | undefined;
   /** The descendant run that made this call. Undefined if the call belongs to the redriven run itself. */
@@ -41,6 +41,8 @@ export interface WorkflowRedrivePlan {
   readonly calls: readonly WorkflowPlannedCall[];
   /** A human-readable description of what runs again. */
   readonly summary: string;
+  /** A later run with the same ordered key, whose work the redrive could overwrite. `outOfOrder` accepts that. */
+  readonly laterRun: { readonly id: string; readonly state: WorkflowRunState } | undefined;
   /** The message of the error with which `redrive()` would reject. Undefined if it would not reject. */
   readonly refusal: string | undefined;
 }
@@ -63,6 +65,8 @@ const CHILDREN_AT_ONCE = 100;
 
 const DOUBTS: Partial<Record<PlannedCall['reason'], string>> = {
   'after-compensated': 'came after a call that was compensated',
+  'signal-after-compensated':
+    "got a signal or an event after a call that was compensated: 'keep' delivers it again, and 'repeat' waits for a new one",
   cleanup: 'cleaned up after the failure',
   'before-cleanup': 'may have been undone by that',
   'after-failure': 'came after the failure, and must not be kept if a catch or finally block made the call',
@@ -111,7 +115,7 @@ function partsOf({ name, message, cause, errors }: ErrorDetails): { texts: strin
 }
 
 export function proposeResumption(job: StoredQueueJob): Proposal {
-  const plan = { calls: [], summary: 'The run resumes where it stopped.', refusal: undefined };
+  const plan = { calls: [], summary: 'The run resumes where it stopped.', laterRun: undefined, refusal: undefined };
   return { job, choices: undefined, plan, error: undefined, isIdle: false };
 }
 
@@ -128,10 +132,8 @@ export async function proposeRedrive(
   await addRun(family, store, job, entries, choices, undefined);
   const { calls, hasWork } = family;
   const error = refusalOf(run, family, afterUndone === 'keep');
-  const summary = hasWork
-    ? summaryOf(calls)
-    : "No call runs again, so the run ends as before unless its code has changed. Pass fromStep, or calls: 'failed'.";
-  return { job, choices, plan: { calls, summary, refusal: error?.message }, error, isIdle: !hasWork };
+  const plan = { calls, summary: summaryOf(family), laterRun: undefined, refusal: error?.message };
+  return { job, choices, plan, error, isIdle: !hasWork };
 }
 
 /** The combined plan of a run and of the descendants that its redrive continues. */
@@ -154,7 +156,7 @@ async function addRun(
 ): Promise<void> {
   const data = JSON.parse(job.data) as RunData;
   const children: (ChildRun & { readonly call: WorkflowPlannedCall; readonly isOpen: boolean })[] = [];
-  for (const { id, action, reason, isUndecided, isOpen, ...own } of planOf(data, entries, choices).calls) {
+  for (const { id, action, reason, isUndecided, hasFailed, isOpen, ...own } of planOf(data, entries, choices).calls) {
     const epoch = action === 'repeat' ? nextEpochOf(data) : own.epoch;
     const { work } = workflowTraitsOf(id);
     const childId = work === 'child' ? keyOf(workflow, data.id, id, epoch) : undefined;
@@ -166,6 +168,7 @@ async function addRun(
       action,
       reason,
       isUndecided,
+      hasFailed,
       key,
       run,
     };
@@ -202,15 +205,26 @@ function listOf(calls: readonly WorkflowPlannedCall[]): string {
   return names.join(', ') + (calls.length > NAMES_SHOWN ? ` and ${calls.length - NAMES_SHOWN} more` : '');
 }
 
-function summaryOf(calls: readonly WorkflowPlannedCall[]): string {
-  const { keep = [], retry, repeat } = Object.groupBy(calls, ({ action }) => action);
-  return [
-    repeat && `Runs again with a new key: ${listOf(repeat)}.`,
-    retry && `Runs again with the same key: ${listOf(retry)}.`,
-    `Kept: ${keep.length} of ${calls.length} calls.`,
-  ]
-    .filter(Boolean)
-    .join(' ');
+function summaryOf({ calls, hasWork }: Family): string {
+  const {
+    keep = [],
+    retry,
+    repeat,
+    wait,
+  } = Object.groupBy(calls, ({ action, reason }) =>
+    action === 'repeat' && reason === 'signal-after-compensated' ? 'wait' : action,
+  );
+  const failed = keep.filter(({ hasFailed }) => hasFailed);
+  const work = hasWork
+    ? [
+        repeat && `Runs again with a new key: ${listOf(repeat)}.`,
+        retry && `Runs again with the same key: ${listOf(retry)}.`,
+        wait && `Waits for a new signal or event: ${listOf(wait)}.`,
+        `Kept: ${keep.length} of ${calls.length} calls.`,
+      ]
+    : ['No call runs again, so the run ends as before unless its code has changed. Pass fromStep to repeat calls.'];
+  const left = failed.length > 0 && `Has failed, and runs again only with calls: 'failed': ${listOf(failed)}.`;
+  return [...work, left].filter(Boolean).join(' ');
 }
 
 function refusalOf(run: string, { calls, deleted, running }: Family, isKeeping: boolean): EngineError | undefined {
@@ -234,7 +248,9 @@ function whyUndecided(calls: readonly WorkflowPlannedCall[]): string | undefined
     return listed.length === 0 ? [] : `${listOf(listed)} ${doubt}`;
   });
   if (doubts.length === 0) return undefined;
-  return `${doubts.join('; ')}. Pass fromStep, or set afterUndone to 'keep' or to 'repeat' for these calls`;
+  const hasSignal = calls.some(({ isUndecided, reason }) => isUndecided && reason === 'signal-after-compensated');
+  const advice = hasSignal ? 'Set afterUndone' : 'Pass fromStep, or set afterUndone';
+  return `${doubts.join('; ')}. ${advice} to 'keep' or to 'repeat' for these calls`;
 }
 
 function whyNotKept(calls: readonly WorkflowPlannedCall[]): string | undefined {

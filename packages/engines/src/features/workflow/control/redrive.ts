@@ -13,15 +13,18 @@ import { JOB_STATES, stateOf } from '../run-info.ts';
 import { isFinished, type Redrive, type RunData } from '../storage/format.ts';
 import { listStartsOf, nextEpochOf } from '../storage/generations.ts';
 import type { RunStore } from '../storage/run-store.ts';
+import { withLaterRun } from './redrive-order.ts';
 import { outlineOf, type Proposal, proposeRedrive, proposeResumption } from './redrive-plan.ts';
 
-export function checkRedrive({ fromStep, state, afterUndone, calls }: WorkflowRedriveOptions): void {
+export function checkRedrive({ fromStep, state, afterUndone, calls, outOfOrder }: WorkflowRedriveOptions): void {
   if (fromStep !== undefined) checkName(fromStep, 'fromStep');
   if (state !== undefined && !Object.hasOwn(JOB_STATES, state))
     throw invalid(`state must be one of ${Object.keys(JOB_STATES).join(', ')}, not ${shown(state)}`);
   if (afterUndone !== undefined && afterUndone !== 'keep' && afterUndone !== 'repeat')
     throw invalid(`afterUndone must be "keep" or "repeat", not ${shown(afterUndone)}`);
   if (calls !== undefined && calls !== 'failed') throw invalid(`calls must be "failed", not ${shown(calls)}`);
+  if (outOfOrder !== undefined && typeof outOfOrder !== 'boolean')
+    throw invalid(`outOfOrder must be true or false, not ${shown(outOfOrder)}`);
 }
 
 /** Plans a redrive without changing anything. Returns undefined if the run's state does not allow this redrive. */
@@ -37,10 +40,11 @@ export async function proposalFor(
     return undefined;
   if (options.fromStep === undefined && state !== 'failed' && state !== 'stuck') return undefined;
   const entries = await outlineOf(store, job);
-  if (options.fromStep !== undefined || state === 'failed') return proposeRedrive(store, job, entries, options);
   const hasFailure = entries.at(-1)?.kind === 'paused' || options.calls === 'failed';
-  const isRedriven = hasFailure && !(await isCancelled(store, job));
-  return isRedriven ? proposeRedrive(store, job, entries, options) : proposeResumption(job);
+  const isRedriven =
+    options.fromStep !== undefined || state === 'failed' || (hasFailure && !(await isCancelled(store, job)));
+  const proposal = isRedriven ? await proposeRedrive(store, job, entries, options) : proposeResumption(job);
+  return withLaterRun(store, proposal, options.outOfOrder === true);
 }
 
 /**

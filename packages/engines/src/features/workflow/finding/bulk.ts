@@ -34,7 +34,8 @@ export async function cancelRuns(
 }
 
 /** Options of {@link WorkflowRuns.redriveAll}, besides its filter. */
-export interface WorkflowRedriveAllOptions extends Pick<WorkflowRedriveOptions, 'afterUndone' | 'calls'> {
+export interface WorkflowRedriveAllOptions
+  extends Pick<WorkflowRedriveOptions, 'afterUndone' | 'calls' | 'outOfOrder'> {
   /** Called for each run that is skipped, with the error of its `redrive()`. By default, each causes a warning. */
   readonly onSkipped?: ((id: string, error: EngineError) => void) | undefined;
 }

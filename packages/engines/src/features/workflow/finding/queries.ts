@@ -17,7 +17,11 @@ const PAGE_MAX_LENGTH = 16 * 2 ** 20;
 const VISITS_AT_ONCE = 100;
 
 /** Yields the jobs that match the query, with their full payloads and results. */
-async function* jobsOf(store: RunStore, query: RunQuery, expected: number): AsyncGenerator<StoredQueueJob, void> {
+export async function* jobsOf(
+  store: RunStore,
+  query: RunQuery,
+  expected: number,
+): AsyncGenerator<StoredQueueJob, void> {
   await store.context.state(Backfills).ensure(store);
   for await (const page of search(store, query, expected, SCANNED_VALUE_MAX_BYTES))
     for await (const job of withValues(store, page)) if (matches(query, job)) yield job;

@@ -1,6 +1,7 @@
 /** Compares what a run has done outside its function with a model. */
 import { isFinal, type ModelCall } from './model-calls.fixture.ts';
 import { latestStartMs } from './model-limits.fixture.ts';
+import { checkSpent } from './model-redrive.fixture.ts';
 import type { ModelRun } from './model-run.fixture.ts';
 import { childId, childOf, Disagreement, type ObservedRun, recordedToken } from './observation.fixture.ts';
 import type { Step } from './program.fixture.ts';
@@ -24,6 +25,7 @@ export function checkEffects(model: ModelRun, runs: Runs, restarts: boolean): vo
   checkOneHistory(model);
   for (const call of model.pending) checkCall(model, call, runs);
   if (run.earlier !== undefined) checkRedrive(model, run.earlier);
+  if (run.earlier !== undefined) checkSpent(run, run.earlier);
   checkCompensations(model, runs);
 }
 

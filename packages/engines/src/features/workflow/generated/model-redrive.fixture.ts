@@ -1,7 +1,7 @@
 /** The model of a redrive: when it is refused, which calls it keeps, and which get new keys. */
 import type { ModelCall } from './model-calls.fixture.ts';
 import type { ModelRun } from './model-run.fixture.ts';
-import { type Choice, Disagreement, type Fate, ROOT_ID } from './observation.fixture.ts';
+import { type Choice, Disagreement, type Fate, type ObservedRun, ROOT_ID } from './observation.fixture.ts';
 
 const EITHER: Fate = { keeping: 'may', isNew: undefined };
 const KEPT: Fate = { keeping: 'must', isNew: false };
@@ -40,6 +40,7 @@ class Ended {
       'value' in outcome &&
       outcome.value === 'undefined';
     const certain = this.#recorded.filter((call) => !isAmbiguous(call));
+    if (this.#recorded.some((call) => this.#mustBeSpent(call))) return true;
     return this.#recorded.some((call) =>
       isAfter(call, this.#cause)
         ? 'compensates' in call.node && (call.node.cleanup ? !this.#isCompensated(call) : this.#isOrdinary(call))
@@ -48,12 +49,16 @@ class Ended {
   }
 
   get mayRefuse(): boolean {
-    const isInDoubt = (call: ModelCall): boolean => this.#followsCompensated(call) || this.#mayFollowFailure(call);
+    const isInDoubt = (call: ModelCall): boolean =>
+      this.#followsCompensated(call) || this.#mayFollowFailure(call) || this.#mayBeSpent(call);
     return this.#hasCleanup || this.#recorded.some((call) => !this.#isCompensated(call) && isInDoubt(call));
   }
 
   fateOf(call: ModelCall, choice: Choice): Fate {
     if (this.#isCompensated(call)) return REPEATED;
+    // "With 'repeat', the run waits for a new one."
+    if (choice === 'repeat' && this.#mayBeSpent(call))
+      return { ...RETRIED, spending: this.#mustBeSpent(call) ? 'must' : 'may' };
     if (this.#hasSignal(call)) return RETRIED;
     // "Every failed call whose error is part of the run's error runs again."
     if (call === this.#cause) return this.#mayFollowFailure(call) ? { ...RETRIED, isNew: undefined } : RETRIED;
@@ -86,6 +91,17 @@ class Ended {
     return node.kind === 'receive' && outcome !== undefined && 'value' in outcome && outcome.value !== undefined;
   }
 
+  /** "A signal or an event that was received after a compensated call is undecided too." */
+  #mayBeSpent(call: ModelCall): boolean {
+    const wasMade = (other: ModelCall): boolean => other.turn < (call.endTurn ?? Infinity);
+    return this.#hasSignal(call) && this.#model.calls.some((other) => this.#isCompensated(other) && wasMade(other));
+  }
+
+  /** A loser may have given its signal back. */
+  #mustBeSpent(call: ModelCall): boolean {
+    return this.#mayBeSpent(call) && call.endTurn !== undefined && !call.part.isWithinLoser;
+  }
+
   /** The trace need not show when a cancelled call has ended, so only the recorded ones give certainty. */
   #followsCompensated(call: ModelCall, among: readonly ModelCall[] = this.#model.calls): boolean {
     return among.some((other) => this.#isCompensated(other) && isAfter(call, other));
@@ -108,4 +124,17 @@ export function expectRedrive(models: readonly ModelRun[], choice: Choice): void
     throw new Disagreement('the redrive was refused without a reason');
   for (const { model, ended } of runs)
     model.run.fates = new Map(model.calls.map((call) => [call.id, ended.fateOf(call, choice)]));
+}
+
+/** Checks that a redrive has withheld the signals that it must, and no others. */
+export function checkSpent({ spent = [] }: ObservedRun, { fates, recorded }: ObservedRun): void {
+  const allowed = new Set<unknown>();
+  for (const [id, { spending }] of fates ?? []) {
+    if (spending === undefined) continue;
+    const { value } = recorded.get(id) as { readonly value: unknown };
+    allowed.add(value);
+    if (spending === 'must' && !spent.includes(value)) throw new Disagreement(`the redrive has reused ${value}`);
+  }
+  const lost = spent.find((value) => !allowed.has(value));
+  if (lost !== undefined) throw new Disagreement(`the redrive has withheld ${lost}`);
 }

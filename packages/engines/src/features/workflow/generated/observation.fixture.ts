@@ -47,6 +47,8 @@ export interface Fate {
   readonly keeping: 'must' | 'may' | 'never';
   /** Whether it has a new key or id if it is executed. Undefined if either is right. */
   readonly isNew: boolean | undefined;
+  /** Whether the signal that it has received is withheld from the redriven run. */
+  readonly spending?: 'must' | 'may';
 }
 
 /** A run, or its part between two restarts, or its part since a redrive. */
@@ -60,6 +62,8 @@ export interface ObservedRun {
   readonly earlier?: ObservedRun | undefined;
   /** By call, what a redrive must do. The model of this run sets it for that of the redriven one. */
   fates?: ReadonlyMap<string, Fate>;
+  /** The signals and events that the redrive has withheld from this run. They are not among its `inputs`. */
+  readonly spent?: readonly unknown[];
   readonly log: RunLog;
   /** The trace of the function that has ended the run. Empty if no worker was involved. */
   readonly trace: readonly TraceLine[];

@@ -1,6 +1,6 @@
 /** Collects what the store and the workflow's own code have seen of each run, once all have ended. */
 import { isDeepStrictEqual } from 'node:util';
-import { continuedJournal, workflowCallKey } from '@quorate/patterns/workflow';
+import { type ContinuedJournal, continuedJournal, workflowCallKey } from '@quorate/patterns/workflow';
 import type { InboxWrite } from '../../../ports/journal-store.ts';
 import { WITHOUT_CODEC } from '../../../runtime/values/values.ts';
 import { type Entry, isNote, jobIdOf, type Message, type Note, type Proof, type RunData } from '../storage/format.ts';
@@ -48,8 +48,12 @@ export async function observeRuns(
       runs.set(run.id, run);
       inputs = inputs.filter((input) => input.kind === 'cancel' || run.unreceived.includes(input.value));
     }
+    const spent = continuedOf(deployment, jobId, restart?.journal).spent.map((entry) =>
+      plainValue(Object(entry).value),
+    );
+    inputs = inputs.filter((input) => input.kind === 'cancel' || !spent.includes(input.value));
     const run = await observeRun(deployment, id, generation, inputs);
-    runs.set(run.id, { ...run, earlier: earlier?.get(id) });
+    runs.set(run.id, { ...run, spent, earlier: earlier?.get(id) });
   }
   return runs;
 }
@@ -138,12 +142,13 @@ function lastTraceOf(
   );
 }
 
+const continuedOf = (deployment: Deployment, jobId: string, from?: number, end?: number): ContinuedJournal =>
+  continuedJournal(itemsOf<Entry>(deployment, jobId, 'journal', from, end).filter((each) => !isNote(each)));
+
 /** Returns the values of the signals and events that calls have taken, and have not given back. */
 function takenIn(deployment: Deployment, jobId: string, from?: number, end?: number): unknown[] {
   const byPosition = new Map<number | string, unknown>();
-  for (const item of continuedJournal(
-    itemsOf<Entry>(deployment, jobId, 'journal', from, end).filter((each) => !isNote(each)),
-  ).entries)
+  for (const item of continuedOf(deployment, jobId, from, end).entries)
     if (item.kind === 'unread') byPosition.delete(item.signal);
     else if (item.kind === 'untaken') byPosition.delete(item.waitFor);
     else if (item.kind === 'done' && item.event !== undefined)

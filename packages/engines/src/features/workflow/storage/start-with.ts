@@ -145,7 +145,8 @@ async function readSignals(store: RunStore, job: StoredQueueJob, data: RunData) 
     for (const item of JSON.parse(record) as (Entry | Note)[])
       if (!isNote(item)) entries.push(Object.assign(item, { value: undefined, $value: undefined }));
   }
-  const current = continuedJournal(entries).entries;
+  const continued = continuedJournal(entries);
+  const current = [...continued.spent, ...continued.entries];
   const taken = new Set(current.map((entry) => ('call' in entry ? entry.message : undefined)));
   const events = new EventMarks(data);
   for (const entry of current) events.addEntry(entry);

@@ -13,7 +13,7 @@ import type { JournalWrite } from '../../../../ports/journal-store.ts';
 import type { ListLengths } from '../../../../ports/queue-store.ts';
 import { EngineError } from '../../../../runtime/errors/engine-error.ts';
 import { type CallWithEpoch, pendingRedrive } from '../../control/redrive-plan.ts';
-import type { ChildRun, Entry, Note, Proof } from '../../storage/format.ts';
+import type { CallEntry, ChildRun, Entry, Note, Proof } from '../../storage/format.ts';
 import { digestOf } from '../../storage/proofs.ts';
 import { itemText, RECORD_LENGTH } from '../../storage/records.ts';
 import type { ClaimedRun } from '../claimed-run.ts';
@@ -88,6 +88,7 @@ export class Journal extends JournalReader {
     if (redrive !== undefined) await beforeRedrive(redrive.calls).then(() => this.append(redrive.entry));
     this.continued = continuedJournal(this.stored);
     this.stored = undefined;
+    for (const entry of this.continued.spent) this.#withhold(entry);
     this.apply(this.continued.entries.splice(0));
     await this.refresh();
   }
@@ -227,6 +228,13 @@ export class Journal extends JournalReader {
 
   get #nowMs(): number {
     return Math.round(this.run.definition.context.serverClock.now());
+  }
+
+  /** Counts the signal or the event of a call that a redrive has replaced as received. */
+  #withhold(entry: CallEntry): void {
+    this.messages.unread.addEntry(entry);
+    this.events.addEntry(entry);
+    if (entry.message !== undefined) this.kernel.withhold(entry.message);
   }
 
   /** Adds an item to the record that will be written next. */
