@@ -67,6 +67,7 @@ export type { StreamReference, TriggerFunction, TriggerOptions } from './feature
 export type { Queue } from './features/queue/queue.ts';
 export type { QueueWorker } from './features/queue/worker/worker.ts';
 export type { QueueWorkerInfo } from './features/queue/worker/worker-directory.ts';
+export type { QueueJobCounts } from './features/queue-jobs/counts.ts';
 export type { QueueDelay, QueueJobOptions } from './features/queue-jobs/job-options.ts';
 export type { QueueSchema, QueueSchemaIssue, QueueSchemaResult } from './features/queue-jobs/schema.ts';
 export { limitDispatch } from './features/rate-limit/limit-dispatch.ts';
@@ -163,6 +164,7 @@ export type {
   WorkflowRunFilter,
   WorkflowRunPage,
 } from './features/workflow/finding/filter.ts';
+export type { WorkflowRunCounts } from './features/workflow/finding/queries.ts';
 export type {
   WorkflowClientOf,
   WorkflowFunctionOf,
@@ -309,6 +311,7 @@ export type {
   QueueRetention,
   QueueSettlement,
   QueueStore,
+  StateLimits,
   StoredQueueJob,
 } from './ports/queue-store.ts';
 export type { RecordBatches, RecordReplacement } from './ports/record-store.ts';

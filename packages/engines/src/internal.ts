@@ -12,7 +12,7 @@ export { checksFor } from './features/problems/problems.ts';
 export { deleteJobsAddedUntil, type JobChange, type Seen, SeenJobs } from './features/queue/management/seen-jobs.ts';
 export { storedIdsOf } from './features/queue-jobs/job-ids.ts';
 export { listRegistered, pingRegistry, type RegistryEntry } from './features/registry/listing.ts';
-export { errorGroupOf } from './features/stats/error-groups.ts';
+export { describeErrorGroup, errorGroupOf } from './features/stats/error-groups.ts';
 export { writeStats } from './features/stats/samples.ts';
 export type { StatsSample } from './features/stats/types.ts';
 export { deleteSeenEvents } from './features/stream/storage/removal.ts';

@@ -278,6 +278,9 @@ export type Ending =
 /** Yields when jobs may have changed, and names them if the store knows them. */
 export type AnnouncementStream = AsyncIterable<void> | AsyncIterable<readonly Ending[] | undefined>;
 
+/** See {@link QueueStore.counts}. */
+export type StateLimits = Readonly<Partial<Record<QueueJobState, number>>>;
+
 /** The number of jobs in each state, and whether the queue is paused. */
 export type QueueCounts = Readonly<Record<QueueJobState, number>> & { readonly isPaused: boolean };
 
@@ -383,8 +386,12 @@ export interface QueueStore<Tx = never> extends JournalStore<Tx> {
   listKey(queue: string, key: string, limit: number, cursor?: string): Promise<KeyedJobs>;
   /** Like `listKey`, for the dead letters of a key. The job that was added last comes first. */
   listDeadOfKey(queue: string, key: string, limit: number, cursor?: string): Promise<KeyedJobs>;
-  /** Counts the jobs in each state, stopping at `limit`. */
-  counts(queue: string, limit: number): Promise<QueueCounts>;
+  /**
+   * Counts the jobs in each state, stopping at `limit`.
+   *
+   * @param enough Lower limits for some states. A store for which counting further costs nothing may ignore them.
+   */
+  counts(queue: string, limit: number, enough?: StateLimits): Promise<QueueCounts>;
   /** Returns for how many milliseconds the longest-waiting job has been due, or 0 if no job is waiting. */
   waitingMs(queue: string): Promise<number>;
   /** Lists the queues that contain jobs or are paused, in any order. */

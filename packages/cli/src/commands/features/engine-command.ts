@@ -30,6 +30,7 @@ export interface ListingFlags {
   readonly outOfOrder?: boolean;
   readonly dryRun?: boolean;
   readonly dedupeKey?: string;
+  readonly errorGroup?: string;
   readonly startWith?: string;
   readonly whenUsed?: 'refuse' | 'ignore';
   readonly id?: string;

@@ -1,4 +1,4 @@
-import type { Coordinator, ListOptions, Queue, QueueBulkOptions, QueueJobInfo } from '@quorate/engines';
+import type { Coordinator, ListOptions, Queue, QueueBulkOptions, QueueJobCounts, QueueJobInfo } from '@quorate/engines';
 import { formatErrorDetails, toJsonText } from '@quorate/engines/internal';
 import { definedOnly } from '@quorate/patterns/base';
 import { InvalidArgumentError, Option } from 'commander';
@@ -10,7 +10,7 @@ import { withoutControls, writeError } from '../support/output.ts';
 import { pluralize } from '../support/pluralize.ts';
 import { explainedInterrupt, Progress } from '../support/terminal.ts';
 import { type Action, type Listing, type ListingFlags, listed, tableOf, whenUsedOption } from './engine-command.ts';
-import { FINISH_FLAGS, finishOptions } from './run-filters.ts';
+import { errorGroupOption, FINISH_FLAGS, finishOptions, shownCount } from './run-filters.ts';
 
 const FINISHED = ['completed', 'dead', 'cancelled'] as const;
 const STATES = ['waiting', 'delayed', 'running', ...FINISHED] as const;
@@ -25,15 +25,15 @@ async function listQueues(shared: Shared, time: ListOptions): ReturnType<Listing
   const head = ['NAME', ...STATES.map((state) => state.toUpperCase()), 'PAUSED', 'OLDEST WAIT'];
   return listed(head, await shared.queues(time), (queue) => [
     queue.name,
-    ...STATES.map((state) => queue[state]),
+    ...STATES.map((state) => shownCount(queue, state)),
     queue.isPaused ? 'yes' : 'no',
     queue.oldestWaitingMs === undefined ? undefined : `${Math.floor(queue.oldestWaitingMs / 1000)} s`,
   ]);
 }
 
 async function listJobs(queue: Queue, flags: ListingFlags): ReturnType<Listing['ask']> {
-  const { limit = LIMIT_DEFAULT, key, dedupeKey, finishedSince, finishedUntil, reverse } = flags;
-  const filter = definedOnly({ key, dedupeKey, finishedSince, finishedUntil, reverse });
+  const { limit = LIMIT_DEFAULT, key, dedupeKey, errorGroup, finishedSince, finishedUntil, reverse } = flags;
+  const filter = definedOnly({ key, dedupeKey, errorGroup, finishedSince, finishedUntil, reverse });
   const isByFinish = (finishedSince ?? finishedUntil ?? reverse) !== undefined;
   const keyed = STATES.filter((each) => each !== 'completed' && each !== 'cancelled');
   const states = dedupeKey !== undefined ? (['dead'] as const) : key === undefined ? STATES : keyed;
@@ -49,6 +49,7 @@ async function listJobs(queue: Queue, flags: ListingFlags): ReturnType<Listing['
       `--finished-since, --finished-until and --reverse list the jobs that are ${FINISHED.join(', ')}, not ${flags.state}`,
     );
   const jobs: ListedJob[] = [];
+  let totals: QueueJobCounts | undefined;
   for (const state of selected) {
     let left = limit;
     let cursor: string | undefined;
@@ -68,9 +69,14 @@ async function listJobs(queue: Queue, flags: ListingFlags): ReturnType<Listing['
       left -= page.jobs.length;
       cursor = page.next;
     } while (cursor !== undefined && left > 0);
-    if (cursor !== undefined) writeError(`quorate: there are more than ${limit} ${state} jobs: raise --limit\n`);
+    if (cursor === undefined) continue;
+    const isCounted = errorGroup !== undefined && (key ?? dedupeKey ?? finishedSince ?? finishedUntil) === undefined;
+    if (isCounted) totals ??= await queue.counts({ errorGroup });
+    if (totals !== undefined && totals[state] <= limit && !totals.capped?.includes(state)) continue;
+    const total = totals === undefined ? `more than ${limit}` : shownCount(totals, state);
+    writeError(`quorate: there are ${total} ${state} jobs: raise --limit\n`);
   }
-  if (jobs.length === 0 && !isByFinish && (flags.state ?? key ?? dedupeKey) === undefined)
+  if (jobs.length === 0 && !isByFinish && (flags.state ?? key ?? dedupeKey ?? errorGroup) === undefined)
     writeError(`quorate: queue ${queue.name} has no jobs; quorate queues lists the queues\n`);
   if (isByFinish) jobs.sort((a, b) => (reverse ? 1 : -1) * (Number(a.finishedAt) - Number(b.finishedAt)));
   return listed(
@@ -171,20 +177,23 @@ const actions: readonly Action[] = [
   {
     name: 'redrive',
     arguments: ['<name>', '<id | --all>'],
-    description: 'run a dead letter again, with a fresh count of attempts; --all takes --key or --dedupe-key',
+    description:
+      'run a dead letter again, with a fresh count of attempts; --all takes --key, --dedupe-key or --error-group',
     isLong: true,
-    flags: ['key', 'dedupeKey'],
+    flags: ['key', 'dedupeKey', 'errorGroup'],
     run: onQueue(async (queue, id, flags) => {
-      const [key, filter] = [flags.key ?? flags.dedupeKey, definedOnly({ key: flags.key, dedupeKey: flags.dedupeKey })];
-      if (id !== undefined && key !== undefined) throw new SettingsError('a filter needs --all in place of an id');
+      const { dedupeKey, errorGroup } = flags;
+      const [key, filter] = [flags.key ?? dedupeKey, definedOnly({ key: flags.key, dedupeKey, errorGroup })];
+      if (id !== undefined && (key ?? errorGroup) !== undefined)
+        throw new SettingsError('a filter needs --all in place of an id');
       const count =
         id === undefined
           ? await inBulk('redriving', (options) => queue.redriveAll({ ...options, ...filter }))
           : +(await queue.redrive(id));
       if (count > 0)
         return { message: `queue ${queue.name}: requeued ${pluralize(count, 'dead letter')}`, object: { id, count } };
-      if (id === undefined)
-        throw new Error(`queue ${queue.name} has no dead letters${key === undefined ? '' : ` with the key ${key}`}`);
+      const which = `${key === undefined ? '' : ` with the key ${key}`}${errorGroup ? ' in that group' : ''}`;
+      if (id === undefined) throw new Error(`queue ${queue.name} has no dead letters${which}`);
       throw new Error(`job ${id} is ${(await findJob(queue, id)).state}, and only a dead letter can be redriven`);
     }),
   },
@@ -316,7 +325,7 @@ export const queues: Listing = {
     'quorate queues emails --state dead --finished-since 1h',
     'quorate queues show emails 126bdca8ab74e5eeac96cbcc',
     `quorate queues add emails '{"to":"bob@example.com"}'`,
-    'quorate queues redrive emails --all',
+    'quorate queues redrive emails --all --error-group 5f1c0a7be2d94c36',
     'quorate queues cancel emails --all --key acme',
     'quorate queues purge emails completed',
   ],
@@ -327,6 +336,7 @@ export const queues: Listing = {
     ),
     new Option('--key <key>', 'the key of the job to add, or of the jobs to list, cancel or redrive'),
     new Option('--dedupe-key <key>', 'the dedupe key of the dead letters to list or redrive'),
+    errorGroupOption('jobs'),
     ...finishOptions('jobs'),
     new Option('--reverse', 'list the finished jobs, earliest first'),
     new Option('--id <id>', 'the id of the job to add; nothing is added while it is in use'),
@@ -336,7 +346,7 @@ export const queues: Listing = {
     new Option('--delay <seconds>', 'the delay, from now').argParser(delaySeconds),
   ],
   allFlag: 'redrive every dead letter, cancel every waiting and delayed job, or delete the queue',
-  flags: ['key', 'dedupeKey', ...FINISH_FLAGS, 'reverse'],
+  flags: ['key', 'dedupeKey', 'errorGroup', ...FINISH_FLAGS, 'reverse'],
   actions,
   ask: (shared, name, time, flags) =>
     name === undefined ? listQueues(shared, time) : listJobs(shared.queue(name, time), flags),

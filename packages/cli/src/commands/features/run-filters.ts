@@ -13,6 +13,7 @@ export const FILTER_FLAGS: readonly (keyof ListingFlags)[] = [
   'key',
   'tag',
   'idPrefix',
+  'errorGroup',
   'since',
   'until',
   ...FINISH_FLAGS,
@@ -60,6 +61,15 @@ export const finishOptions = (plural: string): Option[] => [
   ),
 ];
 
+export const errorGroupOption = (plural: string): Option =>
+  new Option('--error-group <id>', `only the ${plural} whose last error is in this group of quorate stats errors`);
+
+/** Formats the count of a state, with `+` if counting has stopped. */
+export const shownCount = <State extends string>(
+  counts: Readonly<Record<State, number>> & { readonly capped?: readonly string[] },
+  state: State,
+): number | string => (counts.capped?.includes(state) ? `${counts[state]}+` : counts[state]);
+
 export const filterOptions = (): Option[] => [
   new Option('--key <key>', 'only the runs with this key, or the key of the run to start'),
   tagOption('only the runs with this tag, or a tag of the run to start (repeatable)'),
@@ -69,6 +79,7 @@ export const filterOptions = (): Option[] => [
   ),
   new Option('--until <time>', 'only the runs started before this time or age').argParser(pastTime),
   ...finishOptions('runs'),
+  errorGroupOption('runs'),
 ];
 
 export const filterOf = ({
@@ -76,6 +87,7 @@ export const filterOf = ({
   key,
   tag,
   idPrefix,
+  errorGroup,
   since,
   until,
   finishedSince,
@@ -86,6 +98,7 @@ export const filterOf = ({
     key,
     tag: onlyTag(tag),
     idPrefix,
+    errorGroup,
     since,
     until,
     finishedSince,

@@ -1,6 +1,7 @@
 /** `quorate stats`, which prints the history of queues, workflows and streams. */
 
 import type { Coordinator, ListOptions, Stats, StatsFigures, StatsOptions } from '@quorate/engines';
+import { describeErrorGroup } from '@quorate/engines/internal';
 import { definedOnly } from '@quorate/patterns/base';
 import { InvalidArgumentError, Option } from 'commander';
 import { SettingsError } from 'quorate/internal/config/settings-error';
@@ -72,15 +73,16 @@ export const stats: Listing = {
     {
       name: 'errors',
       arguments: ['<name>'],
-      description: 'list its errors, the most frequent first',
+      description:
+        'list its groups of errors, the most frequent first; --error-group of queues and workflows takes one',
       flags: ['step', 'group'],
       async run(shared, [subject], time, flags) {
         const { errors } = await statsOf(shared, subject!, time, flags);
-        const head = ['RETRIED', 'FAILED', 'FIRST', 'LAST', 'EXAMPLE', 'ERROR'];
+        const head = ['GROUP', 'RETRIED', 'FAILED', 'FIRST', 'LAST', 'EXAMPLE', 'ERROR'];
         return printed(
           listed(head, errors, (each) => [
-            ...[each.retried, each.failed, each.firstAt, each.lastAt, each.example.id],
-            `${each.name}: ${each.message}`,
+            ...[each.id, each.retried, each.failed, each.firstAt, each.lastAt, each.example?.id],
+            describeErrorGroup(each),
           ]),
         );
       },

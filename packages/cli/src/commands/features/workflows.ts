@@ -16,7 +16,7 @@ import { jsonOf } from '../support/input.ts';
 import { withoutControls, writeError, writeOutput } from '../support/output.ts';
 import { pluralize } from '../support/pluralize.ts';
 import { type Action, type Listing, type ListingFlags, listed, tableOf, whenUsedOption } from './engine-command.ts';
-import { FILTER_FLAGS, filterOf, filterOptions, hasFilter, refuseFilter } from './run-filters.ts';
+import { FILTER_FLAGS, filterOf, filterOptions, hasFilter, refuseFilter, shownCount } from './run-filters.ts';
 import { redrive, redriveOptions } from './workflow-redrive.ts';
 
 const STATES = ['stuck', 'running', 'queued', 'waiting', 'failed', 'cancelled', 'terminated', 'completed'] as const;
@@ -32,7 +32,10 @@ const excerpt = (text: string | undefined): string | undefined =>
 
 async function listWorkflows(shared: Coordinator<never>, time: ListOptions): ReturnType<Listing['ask']> {
   const head = ['NAME', ...COUNTS.map((state) => state.toUpperCase())];
-  return listed(head, await shared.workflows(time), (each) => [each.name, ...COUNTS.map((state) => each[state])]);
+  return listed(head, await shared.workflows(time), (each) => [
+    each.name,
+    ...COUNTS.map((state) => shownCount(each, state)),
+  ]);
 }
 
 async function listRuns(workflow: WorkflowRuns, flags: ListingFlags): ReturnType<Listing['ask']> {
@@ -87,7 +90,11 @@ const list: Action = {
       for (const { input: _input, result: _result, progress: _progress, ...run } of page.runs) runs.push(run);
       cursor = page.next;
     } while (cursor !== undefined && runs.length < limit);
-    if (cursor !== undefined) writeError(`quorate: more than ${limit} runs match: raise --limit\n`);
+    if (cursor !== undefined) {
+      const counts = flags.errorGroup === undefined ? undefined : await workflow.counts(filterOf(flags));
+      const total = counts ? STATES.reduce((sum, state) => sum + counts[state], 0) : `more than ${limit}`;
+      writeError(`quorate: ${total} runs match: raise --limit\n`);
+    }
     return { message: tableOf(listedRuns(runs)).trimEnd(), object: {}, objects: runs };
   },
 };
@@ -300,6 +307,7 @@ export const workflows: Listing = {
     'quorate workflows output chats chat-7 --follow',
     'quorate workflows redrive orders order-7 --from-step charge --dry-run',
     'quorate workflows redrive orders --all',
+    'quorate workflows redrive orders --all --state failed --error-group 5f1c0a7be2d94c36',
   ],
   options: () => [
     new Option('--state <state>', 'only the runs in this state').choices(STATES),

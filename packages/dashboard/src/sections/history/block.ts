@@ -1,5 +1,6 @@
 /** The stored statistics of a queue, a workflow, a step or a consumer group, for the period that the user selects. */
 import type { Stats, StatsError, StatsFigures, StatsOptions } from '@quorate/engines';
+import { describeErrorGroup } from '@quorate/engines/internal';
 import type { Block, History, Link, Params, Table, Value } from '../../views.ts';
 import { oneOf } from '../inputs.ts';
 import { pageBy } from '../paging.ts';
@@ -76,21 +77,21 @@ function errorsTable({ errors }: Stats, source: HistorySource, params: Params): 
     [
       'Error',
       (error) => {
-        const text = error.name === 'Error' || error.name === '' ? error.message : `${error.name}: ${error.message}`;
+        const text = describeErrorGroup(error);
         const to = MIXED_GROUPS.includes(error.id) ? undefined : source.itemsWith(error);
         return to === undefined ? text : link(text, { ...to, ...periodIn(params) });
       },
     ],
-    [source.parts?.noun ?? '', ({ example }) => (source.parts && example.part) ?? null],
+    [source.parts?.noun ?? '', ({ part }) => (source.parts && part) ?? null],
     ['Retried', ({ retried }) => count(retried, 'warning')],
     ['Failed', ({ failed }) => count(failed, 'bad')],
     ['First', ({ firstAt }) => time(firstAt)],
     ['Last', ({ lastAt }) => time(lastAt)],
-    ['Example', ({ example, message }) => (example.message === message ? null : errorExcerpt(example.message))],
+    ['Example', ({ example, message }) => (example?.message === message ? null : errorExcerpt(example?.message))],
     [
       'In',
-      ({ example: { id } }) =>
-        id === undefined || !source.item ? null : { ...link(id, source.item(id)), isCode: true },
+      ({ example }) =>
+        example === undefined || !source.item ? null : { ...link(example.id, source.item(example.id)), isCode: true },
     ],
   ];
   const shown = columns.filter(([, cellOf]) => items.some((error) => cellOf(error) !== null));

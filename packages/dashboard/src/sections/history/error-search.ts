@@ -19,7 +19,7 @@ interface ErrorSearch<State, T> {
   /** The likeliest first. */
   readonly states: readonly State[];
   read(state: State, cursor: string | undefined): Promise<Batch<T>>;
-  errorsOf(item: T): readonly Pick<ErrorDetails, 'name' | 'message'>[];
+  errorsOf(item: T): readonly ErrorDetails[];
 }
 
 /** The parameter `error` is the id of the group, and `page` is a state and a cursor within it. */

@@ -15,7 +15,7 @@ export const queueHistory = (queue: Queue, nowMs: number, params: Params): Promi
       backlog: 'jobs that are due and waiting',
       wait: 'from due to started',
       run: 'of one attempt',
-      itemsWith: ({ id }) => ({ queue: queue.name, state: 'dead', error: id }),
+      itemsWith: ({ id, failed }) => ({ queue: queue.name, state: failed > 0 ? 'dead' : 'delayed', error: id }),
       item: (job) => ({ queue: queue.name, job }),
     },
     nowMs,

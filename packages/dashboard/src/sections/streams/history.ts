@@ -17,7 +17,7 @@ export async function streamHistory(shared: Shared, stream: Stream, params: Para
       backlog: 'the lag in events',
       wait: 'from appended to started',
       run: 'of one call of the handler',
-      itemsWith({ failed, example: { part = group } }) {
+      itemsWith({ failed, part = group }) {
         if (part === undefined) return undefined;
         // The view of a group lists the events that it keeps retrying.
         if (failed === 0) return group === undefined ? toGroup(part) : undefined;

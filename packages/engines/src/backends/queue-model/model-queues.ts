@@ -27,6 +27,7 @@ import type {
   QueueRetention,
   QueueSettlement,
   QueueStore,
+  StateLimits,
   StoredQueueJob,
 } from '../../ports/queue-store.ts';
 import { Notifier } from '../../runtime/async/notifier.ts';
@@ -130,8 +131,8 @@ export abstract class ModelQueues<Tx = never> implements QueueStore<Tx> {
     return this.transact(queue, 'read', (model) => model.listDeadOfKey(key, limit, cursor));
   }
 
-  async counts(queue: string, limit: number): Promise<QueueCounts> {
-    return this.transact(queue, 'read', (model) => model.counts(limit));
+  async counts(queue: string, limit: number, enough?: StateLimits): Promise<QueueCounts> {
+    return this.transact(queue, 'read', (model) => model.counts(limit, enough));
   }
 
   async waitingMs(queue: string): Promise<number> {

@@ -1,6 +1,13 @@
 /** The queries of the queue model. They change nothing. */
 import type { DueQuery } from '../../ports/due-work.ts';
-import type { FinishRange, KeyedJobs, QueueCounts, QueueJobState, StoredQueueJob } from '../../ports/queue-store.ts';
+import type {
+  FinishRange,
+  KeyedJobs,
+  QueueCounts,
+  QueueJobState,
+  StateLimits,
+  StoredQueueJob,
+} from '../../ports/queue-store.ts';
 import { CLAIM_MAX_BYTES, checkCursor, invalidCursor } from '../support/queues/queue-limits.ts';
 import {
   ENDED_STATES,
@@ -154,8 +161,9 @@ export class QueueReader {
     return { ids: jobs.map(({ id }) => id), next: jobs[limit - 1]?.seq };
   }
 
-  counts(limit: number): QueueCounts {
+  counts(max: number, enough: StateLimits = {}): QueueCounts {
     const count = (state: QueueJobState): number => {
+      const limit = enough[state] ?? max;
       const counts = stagesOf(state).map((stage) => this.table.count(this.#range(stage, state), limit));
       return Math.min(
         limit,

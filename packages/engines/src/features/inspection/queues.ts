@@ -1,17 +1,17 @@
 import { INTAKE_PREFIX } from '../../ports/queue-intake.ts';
-import type { QueueCounts } from '../../ports/queue-store.ts';
 import { readEach } from '../../runtime/async/read-each.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { checkAbove, checkInteger } from '../../runtime/validation/arguments.ts';
+import { countsUpTo, type QueueJobCounts } from '../queue-jobs/counts.ts';
 import { queueStoreOf } from '../queue-jobs/store.ts';
 import { countEach } from './counting.ts';
 import { isTimerQueue } from './internal-names.ts';
 import type { ListOptions } from './options.ts';
 
 /** A queue as listed by `shared.queues()`. */
-export interface QueueStatus extends QueueCounts {
+export interface QueueStatus extends QueueJobCounts {
   /** The name of the queue. */
   readonly name: string;
   /**
@@ -23,7 +23,10 @@ export interface QueueStatus extends QueueCounts {
 
 /** Options of {@link Coordinator.queues}. */
 export interface QueuesOptions extends ListOptions {
-  /** Stops counting a state at this number, which bounds the cost on large queues. Unlimited by default. */
+  /**
+   * Stops counting a state at this number, which bounds the cost on large queues. By default only the count of finished
+   * jobs stops, at 100,000.
+   */
   readonly limit?: number | undefined;
 }
 
@@ -45,7 +48,7 @@ export async function listQueues<Tx>(
   const names = (await request(() => store.names())).filter((each) => isWanted(each) && !isTimerQueue(each)).toSorted();
   const counted = await countEach(names, limit, async (name, max) => ({
     name,
-    ...(await request(() => store.counts(name, max))),
+    ...(await request(() => countsUpTo(store, name, max === Number.MAX_SAFE_INTEGER ? options.limit : max))),
   }));
   return readEach(counted, async (queue) => {
     const oldestWaitingMs = queue.waiting === 0 ? undefined : await request(() => store.waitingMs(queue.name));

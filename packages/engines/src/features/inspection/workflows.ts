@@ -1,13 +1,13 @@
 import type { Context } from '../../runtime/context.ts';
 import { Backfills } from '../workflow/finding/backfill.ts';
-import { countAll } from '../workflow/finding/queries.ts';
+import { countAll, type WorkflowRunCounts } from '../workflow/finding/queries.ts';
 import { QUEUE_PREFIX } from '../workflow/storage/format.ts';
 import { RunStores } from '../workflow/storage/run-store.ts';
 import { countEach } from './counting.ts';
 import { listQueues, type QueuesOptions } from './queues.ts';
 
 /** A workflow as listed by `shared.workflows()`, with the number of its runs in each state. */
-export interface WorkflowStatus {
+export interface WorkflowStatus extends Pick<WorkflowRunCounts, 'capped'> {
   /** The name of the workflow. */
   readonly name: string;
   /** Runs that wait for a worker or for their key. */
@@ -39,7 +39,7 @@ export async function listWorkflows<Tx>(context: Context<Tx>, options?: QueuesOp
   await context.state(Backfills).ensureEach(needingIndex, options?.timeoutMs);
   return countEach(workflows, options?.limit ?? Number.MAX_SAFE_INTEGER, async ({ queue, store }, limit) => ({
     name: store.workflow,
-    ...(await countAll(store, queue, limit, 'request')),
+    ...(await countAll(store, queue, limit === Number.MAX_SAFE_INTEGER ? options?.limit : limit, 'request')),
     unsuccessful: queue.cancelled,
   }));
 }

@@ -1,4 +1,5 @@
 /** The problems that follow from the statistics of the last hour. */
+import { describeErrorGroup } from '../stats/error-groups.ts';
 import { type Part, type Series, sumOf, type Tally } from '../stats/series.ts';
 import { errorsOf } from '../stats/stats.ts';
 import { MINUTE_MS, type Subject } from '../stats/storage.ts';
@@ -18,6 +19,11 @@ const after = (tallies: ReadonlyMap<number, Tally>, minute: number): Tally =>
       .filter((each) => each > minute)
       .map((each) => tallies.get(each)!),
   );
+
+function mainError(series: Series, tally: Tally, part: Part, outcome: 'retried' | 'failed'): string | undefined {
+  const [main] = errorsOf(series, tally, part).toSorted((a, b) => b[outcome] - a[outcome]);
+  return main && describeErrorGroup(main);
+}
 
 /** Whether much time lies between the first of these failures and the retry of the last. */
 function isHeldUp({ errors, delayMaxMs }: Tally): boolean {
@@ -40,7 +46,7 @@ function retriesOf(series: Series, part: Part, nowMinute: number, subject: strin
   const lastSuccess = Math.max(...tallies.keys().filter((minute) => tallies.get(minute)!.completed > 0));
   const since = after(tallies, lastSuccess);
   const report = (severity: Symptom['severity'], tally: Tally, rest: string): Symptom[] => {
-    const error = errorsOf(series, tally, part).toSorted((a, b) => b.retried - a.retried)[0]!.example.message;
+    const error = mainError(series, tally, part, 'retried');
     return symptom(severity, 'failing', tally.count('retried'), ['failed attempt', `${subject} ${rest}`.trim()], error);
   };
   if (since.count('retried') >= ATTEMPTS_MIN && isHeldUp(since)) return report('error', since, 'and no success since');
@@ -81,7 +87,7 @@ export async function discardedFailures(inspection: Inspection, subject: Subject
   const tallies = [...(series?.parts.get(null)?.values() ?? [])];
   if (!tallies.some(({ discarded }) => discarded > 0)) return [];
   const total = sumOf(tallies);
-  const error = errorsOf(series!, total, null).toSorted((a, b) => b.failed - a.failed)[0]?.example.message;
+  const error = mainError(series!, total, null, 'failed');
   const [severity, rest] =
     total.completed > 0 ? (['warning', 'in the last hour'] as const) : (['error', 'and no recent success'] as const);
   const since = new Date(Math.min(...series!.parts.get(null)!.keys()) * MINUTE_MS);

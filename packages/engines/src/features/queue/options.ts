@@ -178,6 +178,8 @@ export interface QueueRedriveAllOptions extends QueueBulkOptions {
   readonly key?: string;
   /** Redrives only the dead letters with this dedupe key, such as one that blocks later debounced jobs. */
   readonly dedupeKey?: string;
+  /** Only the dead letters whose last error is in this group: an `id` from the `errors` of `stats()`. */
+  readonly errorGroup?: string;
 }
 
 /** Options of {@link Queue.cancelAll}. */
@@ -224,6 +226,11 @@ export interface QueueListFilter {
   readonly key?: string;
   /** Only the dead letters with this dedupe key. */
   readonly dedupeKey?: string;
+  /**
+   * Only the jobs whose last error is in this group: an `id` from the `errors` of `stats()`. Completed and cancelled
+   * jobs are in no group. Errors have no index, so the other jobs of the state are read too.
+   */
+  readonly errorGroup?: string;
   /** Only the jobs that have finished at this time or later. The state must be `completed`, `dead` or `cancelled`. */
   readonly finishedSince?: Date;
   /** Only the jobs that have finished before this time. */
@@ -233,8 +240,11 @@ export interface QueueListFilter {
 }
 
 /** Options of {@link Queue.counts}. */
-export interface QueueCountOptions {
-  /** Stops counting a state at this number, which bounds the cost on a large queue. Unlimited by default. */
+export interface QueueCountOptions extends Pick<QueueListFilter, 'errorGroup'> {
+  /**
+   * Stops counting a state after reading this many jobs, which bounds the cost on a large queue. The default is 100,000
+   * for finished jobs and with `errorGroup`, and otherwise unlimited.
+   */
   readonly limit?: number | undefined;
 }
 

@@ -1,29 +1,25 @@
-import type {
-  AddedIds,
-  FinishedJobState,
-  NewQueueJob,
-  QueueCounts,
-  QueueJobState,
-  QueueStore,
-} from '../../ports/queue-store.ts';
+import type { AddedIds, FinishedJobState, NewQueueJob, QueueJobState, QueueStore } from '../../ports/queue-store.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { type EngineError, invalid } from '../../runtime/errors/engine-error.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
-import { checkAbove, checkFrom, checkFunction, checkInteger, checkName } from '../../runtime/validation/arguments.ts';
+import { checkAbove, checkFrom, checkFunction, checkName } from '../../runtime/validation/arguments.ts';
+import type { QueueJobCounts } from '../queue-jobs/counts.ts';
 import { storedIdsOf } from '../queue-jobs/job-ids.ts';
 import { checkPriority, dueOf } from '../queue-jobs/new-jobs.ts';
 import { checkSchema, type QueueSchema } from '../queue-jobs/schema.ts';
 import { declareShards, queueStoreOf } from '../queue-jobs/store.ts';
 import { Schedules } from '../schedule/schedules.ts';
+import { checkErrorGroup } from '../stats/error-groups.ts';
 import { statsOf } from '../stats/stats.ts';
 import type { Stats, StatsOptions } from '../stats/types.ts';
 import type { StreamConsumer } from '../stream/consuming/stream-consumer.ts';
 import { infoOf, type QueueBatchHandler, type QueueHandler, type QueueJobInfo } from './job.ts';
 import { BulkChange, type BulkTarget, FINISHED, QUEUED } from './management/bulk.ts';
 import { deleteJob } from './management/delete-job.ts';
+import { examplesOfJobs } from './management/failed-jobs.ts';
 import { selectionOf } from './management/keyed-jobs.ts';
-import { listJobs } from './management/listing.ts';
+import { countJobs, listJobs } from './management/listing.ts';
 import { storeKeepMs } from './management/retention.ts';
 import {
   batchSettings,
@@ -322,9 +318,9 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     return this.#changeOne(id, (ids) => this.#store.redrive(this.name, ids));
   }
 
-  /** Makes all dead letters run again, or those of one `key` or `dedupeKey`, and returns their number. */
+  /** Makes all dead letters run again, or those that the options select, and returns their number. Keys keep their order. */
   async redriveAll(options: QueueRedriveAllOptions = {}): Promise<number> {
-    return this.#inBulk(options).redrive(selectionOf(options, 'dead'));
+    return this.#inBulk(options).redrive(selectionOf(options, 'dead'), checkErrorGroup(options.errorGroup));
   }
 
   /** Deletes the completed, dead or cancelled jobs, which frees their ids, and returns their number. */
@@ -364,7 +360,8 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   }
 
   get #target(): BulkTarget {
-    return { env: this.#context.env, name: this.name, store: this.#store, request: (send) => this.#request(send) };
+    const { env, values } = this.#context;
+    return { env, values, name: this.name, store: this.#store, request: (send) => this.#request(send) };
   }
 
   /**
@@ -377,7 +374,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
 
   /** Returns the history of the queue: its throughput, backlog, durations and errors. Default: the last hour. */
   stats(options: StatsOptions = {}): Promise<Stats> {
-    return statsOf(this.#context, `queue/${this.name}`, options, this.#timeoutMs);
+    return statsOf(this.#context, `queue/${this.name}`, options, this.#timeoutMs, examplesOfJobs(this.#target));
   }
 
   /** Stops all workers from claiming jobs until `resume()`. Claimed jobs still run, and jobs can still be added. */
@@ -391,9 +388,8 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   }
 
   /** Returns the number of jobs in each state, and whether the queue is paused. */
-  async counts(options: QueueCountOptions = {}): Promise<QueueCounts> {
-    const limit = checkInteger('limit', options.limit ?? Number.MAX_SAFE_INTEGER, 1);
-    return this.#request(() => this.#store.counts(this.name, limit));
+  async counts(options: QueueCountOptions = {}): Promise<QueueJobCounts> {
+    return countJobs(this.#target, options);
   }
 
   /**

@@ -8,9 +8,9 @@ import { MINUTE_MS, minuteOf, type Subject } from './storage.ts';
 /** One failed attempt. */
 export interface Failure {
   readonly outcome: 'retried' | 'failed';
-  readonly error: Pick<ErrorDetails, 'name' | 'message'>;
-  /** The job, run or event. */
-  readonly id: string | undefined;
+  readonly error: ErrorDetails;
+  /** The stored id of the job or run. */
+  readonly jobId?: string | undefined;
   readonly attempt: number;
   /** How long its retry waits. */
   readonly delayMs?: number | undefined;
@@ -77,10 +77,10 @@ export class Meter {
     return this.#recorder.uncommitted.markBrief(this.#subject);
   }
 
-  failure({ outcome, error, id, attempt, delayMs = 0, step }: Failure): void {
+  failure({ outcome, error, jobId, attempt, delayMs = 0, step }: Failure): void {
     const [tally, atMs] = [this.tally(), Math.floor(this.#recorder.now())];
     const series = this.#recorder.seriesOf(this.#subject, this.#probe);
-    const key = series.groupOf(error, { atMs, id, part: step ?? this.#part ?? undefined });
+    const key = series.groupOf(error, { atMs, jobId, part: step ?? this.#part ?? undefined });
     tally.addErrors(key, { retried: 0, failed: 0, [outcome]: 1, firstMs: atMs, lastMs: atMs });
     if (outcome !== 'retried') return;
     tally.attemptMax = Math.max(tally.attemptMax, attempt);

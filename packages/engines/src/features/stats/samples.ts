@@ -11,7 +11,7 @@ export async function writeStats<Tx>(owner: Context<Tx>, samples: Iterable<Stats
   const context = owner as Context<unknown>;
   await context.serverClock.refresh();
   const minutesFrom = keptFrom(MINUTES, context.serverClock.now());
-  // A report for each archive keeps the reports small, and gives each its own examples of errors.
+  // A report for each archive keeps the reports small, and gives each its own groups of errors.
   const periods = new Map<number, Map<Subject, Series>>();
   for (const sample of samples) {
     const minute = minuteOf(sample.at.getTime());
@@ -38,8 +38,8 @@ function add(series: Series, sample: StatsSample): void {
   if (backlog !== undefined) tally.measured(backlog);
   for (const ms of waitsMs) tally.wait.add(ms);
   for (const ms of runsMs) tally.run.add(ms);
-  for (const { error, id, retried = 0, failed = 0 } of errors) {
-    const key = series.groupOf(errorDetailsOf(error), { atMs, id, part });
+  for (const { error, retried = 0, failed = 0 } of errors) {
+    const key = series.groupOf(errorDetailsOf(error), { atMs, part });
     tally.addErrors(key, { retried, failed, firstMs: atMs, lastMs: atMs });
   }
 }

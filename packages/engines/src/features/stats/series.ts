@@ -1,7 +1,7 @@
 /** The figures of one queue, workflow or stream over some time, in memory and as they are stored. */
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import type { Values } from '../../runtime/values/values.ts';
-import { decodeGroup, type ErrorGroup, encodeGroup, errorGroupOf, groupOfOne, mergeGroups } from './error-groups.ts';
+import { decodeGroup, type ErrorGroup, encodeGroup, errorGroupOf, groupIdOf } from './error-groups.ts';
 import { Histogram, type StoredHistogram } from './histogram.ts';
 
 /** How many step names or consumer groups, and how many error groups, a stored series has at most. */
@@ -159,19 +159,19 @@ export class Series {
     return this.tally(fits ? part : OTHER_PART, minute);
   }
 
-  /** Notes an example, and returns the key under which to count it. */
-  groupOf(error: Pick<ErrorDetails, 'name' | 'message'>, example: Pick<ErrorGroup, 'atMs' | 'id' | 'part'>): string {
-    const { id } = errorGroupOf(error);
+  /** Notes where an error has occurred, and returns the key under which to count it. */
+  groupOf(error: ErrorDetails, origin: Pick<ErrorGroup, 'atMs' | 'jobId' | 'part'>): string {
+    const { id, ...cause } = errorGroupOf(error);
     if (!this.groups.has(id) && this.groups.size >= RECORDED_MAX) this.#dropRareGroups();
-    const part = example.part !== undefined && example.part.length > PART_MAX_LENGTH ? undefined : example.part;
-    return this.#addGroup(id, groupOfOne(error, { ...example, part }));
+    const part = origin.part !== undefined && origin.part.length > PART_MAX_LENGTH ? undefined : origin.part;
+    return this.#addGroup(id, { ...cause, ...origin, part });
   }
 
   /** @param place Returns the minute under which to add a point, or undefined to leave it out. */
   load(values: Values, stored: StoredSeries, place: (minute: number) => number | undefined): this {
     const keys = stored.groups.map((text) => {
       const group = decodeGroup(values, text);
-      return this.#addGroup(group === undefined ? text : errorGroupOf(group).id, group);
+      return this.#addGroup(group === undefined ? text : groupIdOf(group), group);
     });
     for (const [part, points] of stored.parts)
       for (const point of points) {
@@ -257,7 +257,7 @@ export class Series {
 
   #addGroup(key: string, group: ErrorGroup | undefined): string {
     const known = this.groups.get(key);
-    this.groups.set(key, known === undefined || group === undefined ? group : mergeGroups(known, group));
+    if (known === undefined || group === undefined || group.atMs >= known.atMs) this.groups.set(key, group);
     return key;
   }
 }

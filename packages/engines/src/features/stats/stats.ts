@@ -5,7 +5,7 @@ import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { checkAbove, checkName } from '../../runtime/validation/arguments.ts';
 import { ENCODED_TEXT } from '../../runtime/values/codec.ts';
-import { errorGroupOf } from './error-groups.ts';
+import { type ExampleSource, findExamples } from './examples.ts';
 import { type Period, readSeries } from './reading.ts';
 import { OTHER_ERRORS, PARTS_MAX, type Part, Series, sumOf, Tally } from './series.ts';
 import { HOURS, keptFrom, MINUTE_MS, MINUTES, minuteOf, type Subject, startOf } from './storage.ts';
@@ -63,11 +63,25 @@ export async function statsOf(
   subject: Subject,
   options: StatsOptions,
   timeoutMs: number,
+  source: ExampleSource,
   part: Part = null,
 ): Promise<Stats> {
   const period = await periodOf(context, options);
   const found = await readSeries(context, { subject }, period, timeoutMs);
-  return viewOf(found.get(subject) ?? new Series(), period, part);
+  const series = found.get(subject) ?? new Series();
+  const stats = viewOf(series, period, part);
+  const wanted = stats.errors.flatMap((error) => {
+    const group = series.groups.get(error.id);
+    return group === undefined ? [] : [{ ...error, jobId: group.jobId }];
+  });
+  const examples = await findExamples(wanted, source);
+  const withExample = (error: StatsError): StatsError => {
+    const example = examples.get(error.id);
+    return example === undefined
+      ? error
+      : { ...error, example: { ...(error.part && { part: error.part }), ...example } };
+  };
+  return { ...stats, errors: stats.errors.map(withExample) };
 }
 
 export async function allStats(context: Context<unknown>, options: AllStatsOptions = {}): Promise<NamedStats[]> {
@@ -123,12 +137,11 @@ export function errorsOf({ groups }: Series, tally: Tally, part: Part): StatsErr
     const group = groups.get(id);
     if (group === undefined) {
       const message = id === OTHER_ERRORS ? 'other errors' : ENCODED_TEXT;
-      return { id, name: 'Error', message, ...counts, example: { message } };
+      return { id, name: 'Error', facts: {}, message, ...counts };
     }
-    const message = group.isVaried ? errorGroupOf(group).pattern : group.message;
-    // The parts of a series share their examples.
-    const origin = part === null || part === group.part ? { id: group.id, part: group.part } : {};
-    return { id, name: group.name, message, ...counts, example: { message: group.message, ...origin } };
+    const { name, facts, message } = group;
+    const latest = part ?? group.part;
+    return { id, name, facts, message, ...(latest !== undefined && { part: latest }), ...counts };
   });
   return errors.sort((a, b) => b.count - a.count || b.lastAt.getTime() - a.lastAt.getTime());
 }

@@ -93,21 +93,28 @@ export interface StatsPoint extends StatsFigures {
 }
 
 /**
- * The errors that have the same class, and the same message apart from numbers, ids and quoted values.
- *
- * The first 150 characters are compared. Email addresses and the paths of URLs are ignored too, but not a number after
- * `HTTP` or `status`. Each hour of minutes and each day of hours keeps 20 groups.
+ * The errors that have the same cause. An error's innermost `cause` counts, or the first of an `AggregateError`: its
+ * class, its `facts`, and the first 150 characters of its message without the variable parts. Each hour of minutes and
+ * each day of hours keeps 20 groups.
  */
 export interface StatsError {
   /**
-   * Identifies the group in every period and process. It is `other` for the errors that did not fit among the stored
-   * groups, and `encoded` for those that this process cannot decode.
+   * Identifies the group in every period and process. Pass it as `errorGroup` to list, count or redrive the work whose
+   * last error is in the group. That does not apply to `other`, the errors that did not fit among the stored groups, or
+   * to `encoded`, those that this process cannot decode.
    */
   readonly id: string;
   /** The class, such as `TypeError`. */
   readonly name: string;
-  /** The message. If it has varied, `*` stands for its variable parts. */
+  /** The error's `code`, its `status` or `statusCode`, and the violated `constraint`, if it has them. */
+  readonly facts: Readonly<Partial<Record<'code' | 'status' | 'constraint', string | number>>>;
+  /**
+   * The message, with `*` for numbers, ids, quoted or assigned values, email addresses and paths. Of a URL, only the
+   * host is left. A number after `HTTP` or `status` stays.
+   */
   readonly message: string;
+  /** The step or consumer group in which it has last occurred. */
+  readonly part?: string | undefined;
   /** How often it has occurred: the sum of `retried` and `failed`. */
   readonly count: number;
   /** How often the work was then retried. */
@@ -118,8 +125,11 @@ export interface StatsError {
   readonly firstAt: Date;
   /** Its last occurrence in the period. */
   readonly lastAt: Date;
-  /** A recent occurrence, with the id of its job, run or event, and its step or consumer group. */
-  readonly example: { readonly message: string; readonly id?: string | undefined; readonly part?: string | undefined };
+  /**
+   * A recent occurrence, with the id of its job, run or event, and its step or consumer group. It is read from work that
+   * is still kept, and is missing if there is none, and in `shared.admin.stats()`.
+   */
+  readonly example?: { readonly message: string; readonly id: string; readonly part?: string | undefined } | undefined;
 }
 
 /** The totals of one step name or consumer group. */
@@ -176,6 +186,6 @@ export interface StatsSample {
   readonly runsMs?: readonly number[] | undefined;
   /** These make up `retried` and `failed`. */
   readonly errors?:
-    | readonly { readonly error: unknown; readonly id?: string; readonly retried?: number; readonly failed?: number }[]
+    | readonly { readonly error: unknown; readonly retried?: number; readonly failed?: number }[]
     | undefined;
 }

@@ -31,6 +31,7 @@ import {
   undecodableEvent,
   withTrace,
 } from './events.ts';
+import { examplesOfEvents } from './failed-events.ts';
 import { redrive, type StreamSeekResult, seek, setPaused, skip } from './groups.ts';
 import {
   checkBlockOptions,
@@ -350,7 +351,8 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
    */
   async stats(options: StreamStatsOptions = {}): Promise<Stats> {
     const { timeoutMs } = this.#handle.log.settings;
-    return statsOf(this.#context, `stream/${this.name}`, options, timeoutMs, partOf('group', options.group));
+    const examples = examplesOfEvents(this.#handle.log);
+    return statsOf(this.#context, `stream/${this.name}`, options, timeoutMs, examples, partOf('group', options.group));
   }
 
   /** Lists the partitions of a group that are retrying, stopped or `behind`, each with the event that blocks it. */

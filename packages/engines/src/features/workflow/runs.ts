@@ -22,6 +22,7 @@ import { terminate } from './control/terminate.ts';
 import { cancelRuns, redriveRuns, type WorkflowRedriveAllOptions } from './finding/bulk.ts';
 import { BulkRunStore } from './finding/bulk-store.ts';
 import { deleteRuns } from './finding/deletion.ts';
+import { examplesOfRuns } from './finding/failed-runs.ts';
 import {
   checkState,
   orderedQueryOf,
@@ -31,7 +32,7 @@ import {
   type WorkflowRunFilter,
   type WorkflowRunPage,
 } from './finding/filter.ts';
-import { countRuns, findPage } from './finding/queries.ts';
+import { countRuns, findPage, type WorkflowRunCounts } from './finding/queries.ts';
 import { checkTags } from './finding/terms.ts';
 import type { Definition, WorkflowRedriveOptions, WorkflowRequestOptions, WorkflowSignalOptions } from './options.ts';
 import { readOutput, type WorkflowChunk, type WorkflowOutputOptions } from './output/reader.ts';
@@ -320,13 +321,22 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
   }
 
   /** Returns how many of the runs that match a filter are in each state. */
-  async counts(options: WorkflowCountOptions = {}): Promise<Readonly<Record<WorkflowRunState, number>>> {
-    return countRuns(this.store, queryOf(options), checkInteger('limit', options.limit ?? Number.MAX_SAFE_INTEGER, 1));
+  async counts(options: WorkflowCountOptions = {}): Promise<WorkflowRunCounts> {
+    const limit = options.limit === undefined ? undefined : checkInteger('limit', options.limit, 1);
+    return countRuns(this.store, queryOf(options), limit);
   }
 
   /** Returns the history of the runs, or of one `step`: throughput, durations and errors. Default: the last hour. */
   async stats(options: WorkflowStatsOptions = {}): Promise<Stats> {
-    return statsOf(this.#context, `workflow/${this.name}`, options, this.store.timeoutMs, partOf('step', options.step));
+    const examples = examplesOfRuns(this.store, (id) => this.get(id));
+    return statsOf(
+      this.#context,
+      `workflow/${this.name}`,
+      options,
+      this.store.timeoutMs,
+      examples,
+      partOf('step', options.step),
+    );
   }
 
   async #summariesOf(jobs: readonly StoredQueueJob[], valueMaxBytes: number): Promise<WorkflowRunSummary<I, R>[]> {

@@ -18,6 +18,7 @@ const CONDITIONS = {
   key: FILTER,
   tag: FILTER,
   idPrefix: FILTER,
+  errorGroup: FILTER,
   since: FILTER,
   until: FILTER,
   ...FINISH_FILTER,

@@ -32,6 +32,7 @@ import type {
   QueueRetention,
   QueueSettlement,
   QueueStore,
+  StateLimits,
   StoredQueueJob,
 } from '../../../ports/queue-store.ts';
 import { MERGED_COUNT_MAX } from '../../../ports/queue-store.ts';
@@ -274,8 +275,8 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
     return listDeadOfKey(this.#table(queue), key, limit, cursor);
   }
 
-  counts(queue: string, limit: number): Promise<QueueCounts> {
-    return countJobs(this.#counting(queue, limit), limit);
+  counts(queue: string, limit: number, enough?: StateLimits): Promise<QueueCounts> {
+    return countJobs(this.#counting(queue, limit), limit, enough);
   }
 
   waitingMs(queue: string): Promise<number> {

@@ -8,6 +8,7 @@ import type {
   QueueCounts,
   QueueJobState,
   QueueStore,
+  StateLimits,
   StoredQueueJob,
 } from '../../../ports/queue-store.ts';
 import { entryOf } from '../../support/queues/job-index.ts';
@@ -189,17 +190,20 @@ where queue = ? and stage in (${WAITING_STAGES.map((stage) => `'${stage}'`)}) gr
   return Math.floor(Math.max(0, ...rows.map(({ waited }) => Number(waited))) / 1000);
 }
 
-export async function countJobs(table: JobTable, limit: number): Promise<QueueCounts> {
+export async function countJobs(table: JobTable, limit: number, enough: StateLimits = {}): Promise<QueueCounts> {
+  const limitOf = (state: QueueJobState): number => enough[state] ?? limit;
   // Without a limit, count the rows directly. The limited form is slower, because the server copies the rows of a
   // subquery with a `limit` into a temporary table.
-  const count = (from: string): string =>
-    limit === Number.MAX_SAFE_INTEGER
+  const count = (from: string, max: number): string =>
+    max === Number.MAX_SAFE_INTEGER
       ? `(select count(*) from ${from})`
-      : `(select count(*) from (select 1 from ${from} limit ${limit}) found)`;
-  const terms = STATES.map((state) => stagesOf(state).map((stage) => count(range(table, stage, state))));
+      : `(select count(*) from (select 1 from ${from} limit ${max}) found)`;
+  const terms = STATES.map((state) =>
+    stagesOf(state).map((stage) => count(range(table, stage, state), limitOf(state))),
+  );
   const sql = `${SELECT_BY_KEYS} ${terms.map((each, index) => `${each.join(' + ')} as \`${STATES[index]}\``).join(',\n')},
 (select count(*) from ${table.tables.queue} where name = ? and paused) as paused limit 1`;
   const [row = {}] = (await table.query(sql, Array(terms.flat().length + 1).fill(table.queue))).rows;
-  const counts = Object.fromEntries(STATES.map((state) => [state, Math.min(limit, Number(row[state]))]));
+  const counts = Object.fromEntries(STATES.map((state) => [state, Math.min(limitOf(state), Number(row[state]))]));
   return { ...(counts as Record<QueueJobState, number>), isPaused: Number(row['paused']) === 1 };
 }

@@ -33,6 +33,7 @@ import type {
   QueueRetention,
   QueueSettlement,
   QueueStore,
+  StateLimits,
   StoredQueueJob,
 } from '../../../ports/queue-store.ts';
 import { MERGED_COUNT_MAX } from '../../../ports/queue-store.ts';
@@ -396,8 +397,9 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     return Number((await this.#mergedQuery(this.#reading.waitingMs(), [queue]))[0]?.['ms']);
   }
 
-  async counts(queue: string, limit: number): Promise<QueueCounts> {
-    const [row = {}] = await this.#counting(limit)(this.#reading.counts(), [queue, limit]);
+  async counts(queue: string, limit: number, enough: StateLimits = {}): Promise<QueueCounts> {
+    const limits = Object.keys(STORED_STATES).map((state) => enough[state as QueueJobState] ?? limit);
+    const [row = {}] = await this.#counting(limit)(this.#reading.counts(), [queue, ...limits]);
     const counts = Object.fromEntries(Object.keys(STORED_STATES).map((state) => [state, Number(row[state])]));
     return { ...(counts as Record<QueueJobState, number>), isPaused: row['paused'] === true };
   }

@@ -145,17 +145,23 @@ export class ReadingStatements {
   }
 
   /**
-   * Counts the jobs in each state, up to the limit `$2`. The `order by` forces an index scan. Without it, the planner
-   * would scan the table in the hope of reaching the limit early.
+   * Counts the jobs in each state. `$2` and the following parameters are the limits, in the order of `STORED_STATES`.
+   * The `order by` forces an index scan. Without it, the planner would scan the table in the hope of reaching the limit
+   * early.
    */
   counts(): string {
     const { queue, queueJob: job } = this.#tables;
-    const counts = Object.entries(STORED_STATES).map(([state, stored]) => {
+    // Without `RANK`, the index alone answers the query. With `=`, the planner would drop the `order by`.
+    const jobsIn = (stored: string, state: QueueJobState): string =>
+      isFinished(state)
+        ? `queue = $1 and state between '${state}' and '${state}' order by state`
+        : `${range(this.#tables, stored, state)} order by ${POSITION}`;
+    const counts = Object.entries(STORED_STATES).map(([state, stored], at) => {
       const terms = stored.map(
-        (each) => `(select count(*) from (select from ${job} where ${range(this.#tables, each, state as QueueJobState)}
-    order by ${POSITION} ${limit('$2')}) found)`,
+        (each) => `(select count(*) from (select from ${job}
+    where ${jobsIn(each, state as QueueJobState)} ${limit(`$${at + 2}`)}) found)`,
       );
-      return `least($2::bigint, ${terms.join(' + ')})::text as ${state}`;
+      return `least($${at + 2}::bigint, ${terms.join(' + ')})::text as ${state}`;
     });
     return `select ${counts.join(',\n  ')}, exists (select from ${queue} where name = $1 and paused) as paused`;
   }

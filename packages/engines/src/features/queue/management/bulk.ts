@@ -4,12 +4,19 @@
 
 import { callListener } from '@quorate/patterns/base';
 import { type JobCondition, meets } from '../../../ports/job-condition.ts';
-import type { FinishedJobState, FinishRange, QueueCounts, QueueJobState } from '../../../ports/queue-store.ts';
+import type {
+  FinishedJobState,
+  FinishRange,
+  QueueCounts,
+  QueueJobState,
+  StoredQueueJob,
+} from '../../../ports/queue-store.ts';
 import { type EngineEnv, sleep } from '../../../runtime/async/time.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { boundOption, checkFunction } from '../../../runtime/validation/arguments.ts';
 import { FOREVER_MS, type QueueBulkOptions } from '../options.ts';
-import { keyedIds, readKeyed, type Selection, type Target, UNFINISHED } from './keyed-jobs.ts';
+import { type DecodingTarget, failsWith } from './failed-jobs.ts';
+import { inKeyOrder, keyedIds, readKeyed, type Selection, type Target, UNFINISHED } from './keyed-jobs.ts';
 
 /**
  * The most jobs in a page of a listing, or in one request of a bulk change. It also scales the timeout of `addMany()`,
@@ -28,7 +35,12 @@ const STATES: readonly QueueJobState[] = [...UNFINISHED, ...FINISHED];
 /** How often `deleteAll` checks whether the running jobs have ended. */
 const RUNNING_POLL_MS = 100;
 
-export interface BulkTarget extends Target {
+export interface JobFilter {
+  readonly range?: FinishRange | undefined;
+  readonly errorGroup?: string | undefined;
+}
+
+export interface BulkTarget extends DecodingTarget {
   readonly env: EngineEnv;
 }
 
@@ -50,8 +62,8 @@ export class BulkChange {
     if (this.#onProgress !== undefined) checkFunction('onProgress', this.#onProgress);
   }
 
-  async redrive(selection?: Selection): Promise<number> {
-    if (selection !== undefined) return this.#redriveSelected(selection);
+  async redrive(selection?: Selection, errorGroup?: string): Promise<number> {
+    if ((selection ?? errorGroup) !== undefined) return this.#redriveSelected(selection, errorGroup);
     const { name, store } = this.#target;
     return this.#inPages((await this.#begin(['dead'])).dead, (limit) => store.redrive(name, limit));
   }
@@ -124,20 +136,26 @@ export class BulkChange {
     return STATES.every((state) => counts[state] === 0);
   }
 
-  /** Yields the ids of the jobs in a state that meet a condition. A page may be empty. */
-  async *idsIn(
+  async *#idsIn(state: QueueJobState, condition: JobCondition | undefined): AsyncGenerator<string[], void> {
+    for await (const jobs of this.jobsIn(state, condition)) yield jobs.map(({ id }) => id);
+  }
+
+  /** Yields the ids and keys of the jobs in a state that meet a condition and a filter. A page may be empty. */
+  async *jobsIn(
     state: QueueJobState,
     condition: JobCondition | undefined,
-    range?: FinishRange,
-  ): AsyncGenerator<string[], void> {
-    const { name, store } = this.#target;
+    { range, errorGroup }: JobFilter = {},
+  ): AsyncGenerator<Pick<StoredQueueJob, 'id' | 'key'>[], void> {
+    const { name, store, values } = this.#target;
     let cursor: string | undefined;
     // A listing of unfinished jobs stops at their initial count, because new jobs could extend it forever. Finished
     // jobs are listed latest first, so new ones do not extend their listing.
-    let left = UNFINISHED.includes(state) ? (await this.#counts())[state] : Number.POSITIVE_INFINITY;
+    let left = UNFINISHED.includes(state) ? (await this.#counts([state]))[state] : Number.POSITIVE_INFINITY;
     while (left > 0) {
       const { jobs, next } = await this.#request(() => store.list(name, state, PAGE_MAX, cursor, 0, range));
-      yield jobs.filter((job) => meets(job, condition)).map(({ id }) => id);
+      yield jobs
+        .filter((job) => meets(job, condition) && failsWith(values, job, errorGroup))
+        .map(({ id, key }) => ({ id, key }));
       left = next === undefined ? 0 : left - jobs.length;
       cursor = next;
     }
@@ -146,7 +164,7 @@ export class BulkChange {
   /** Deletes the finished jobs. Returns how many jobs remain, because they were running or locked by a transaction. */
   async #purgeFinished(): Promise<number> {
     const { name, store } = this.#target;
-    const counts = await this.#counts();
+    const counts = await this.#counts(STATES);
     let left = counts.running;
     for (const state of FINISHED)
       left += counts[state] - (await this.#inPages(counts[state], (limit) => store.purge(name, state, limit)));
@@ -157,9 +175,9 @@ export class BulkChange {
   async #deleteFinished(condition: JobCondition): Promise<number> {
     const { name, store } = this.#target;
     let left = 0;
-    for await (const ids of this.idsIn('running', condition)) left += ids.length;
+    for await (const ids of this.#idsIn('running', condition)) left += ids.length;
     for (const state of FINISHED)
-      for await (const ids of this.idsIn(state, condition)) {
+      for await (const ids of this.#idsIn(state, condition)) {
         const count = ids.length === 0 ? 0 : await this.#request(() => store.delete(name, ids, state, condition));
         this.#report(count);
         left += ids.length - count;
@@ -167,10 +185,10 @@ export class BulkChange {
     return left;
   }
 
-  async #redriveSelected(selection: Selection): Promise<number> {
+  async #redriveSelected(selection: Selection | undefined, errorGroup: string | undefined): Promise<number> {
     const { name, store } = this.#target;
-    const target: Target = { name, store, request: (send) => this.#request(send) };
-    const left = (await keyedIds(target, { ...selection, isDead: true })).reverse();
+    const target: Target = { ...this.#target, request: (send) => this.#request(send) };
+    const left = await this.#selectedDead(target, selection, errorGroup);
     this.#total = left.length;
     let redriven = 0;
     while (left.length > 0) {
@@ -181,13 +199,33 @@ export class BulkChange {
     return redriven;
   }
 
+  /** Returns the ids of the selected dead letters, in the order in which to redrive them. */
+  async #selectedDead(
+    target: Target,
+    selection: Selection | undefined,
+    errorGroup: string | undefined,
+  ): Promise<string[]> {
+    if (selection === undefined)
+      return inKeyOrder(
+        target,
+        (await Array.fromAsync(this.jobsIn('dead', undefined, { errorGroup }))).flat().reverse(),
+      );
+    const ids = (await keyedIds(target, { ...selection, isDead: true })).reverse();
+    if (errorGroup === undefined) return ids;
+    const failing: string[] = [];
+    while (ids.length > 0)
+      for (const job of await readKeyed(target, { ...selection, states: ['dead'] }, ids.splice(0, PAGE_MAX), 0))
+        if (failsWith(this.#target.values, job, errorGroup)) failing.push(job.id);
+    return failing;
+  }
+
   /**
    * Cancels the jobs of one key. Those that have a slot are cancelled last, so that no other job gets a freed slot and
    * starts.
    */
   async #cancelKey(states: readonly QueueJobState[], key: string): Promise<number> {
     const { name, store } = this.#target;
-    const target = { name, store, request: <T>(send: () => Promise<T>): Promise<T> => this.#request(send) };
+    const target = { ...this.#target, request: <T>(send: () => Promise<T>): Promise<T> => this.#request(send) };
     const left = await keyedIds(target, { key, isDead: false });
     this.#total = left.length;
     let cancelled = 0;
@@ -206,7 +244,7 @@ export class BulkChange {
     // despite a cancellation, so counting it as cancelled could be wrong.
     const only = state === 'running' ? undefined : 'queued';
     let cancelled = 0;
-    for await (const ids of this.idsIn(state, condition)) {
+    for await (const ids of this.#idsIn(state, condition)) {
       if (ids.length > 0) cancelled += await this.#request(() => store.cancel(name, ids, only, condition));
       if (isProgress) this.#report(ids.length);
     }
@@ -225,14 +263,16 @@ export class BulkChange {
   }
 
   async #begin(states: readonly QueueJobState[]): Promise<QueueCounts> {
-    const counts = await this.#counts();
+    const counts = await this.#counts(states);
     this.#total = states.reduce((sum, state) => sum + counts[state], 0);
     return counts;
   }
 
-  #counts(): Promise<QueueCounts> {
+  /** Only the counts of `states` are complete. */
+  #counts(states: readonly QueueJobState[]): Promise<QueueCounts> {
     const { name, store } = this.#target;
-    return this.#request(() => store.counts(name, Number.MAX_SAFE_INTEGER));
+    const enough = Object.fromEntries(STATES.filter((state) => !states.includes(state)).map((state) => [state, 1]));
+    return this.#request(() => store.counts(name, Number.MAX_SAFE_INTEGER, enough));
   }
 
   #report(count: number): void {

@@ -1,5 +1,6 @@
 /** Finds the unfinished jobs and the dead letters of one key, and the dead letters of one dedupe key. */
 import type { FinishRange, KeyedJobs, QueueJobState, QueueStore, StoredQueueJob } from '../../../ports/queue-store.ts';
+import { readEach } from '../../../runtime/async/read-each.ts';
 import { invalid } from '../../../runtime/errors/engine-error.ts';
 import { checkName } from '../../../runtime/validation/arguments.ts';
 import { storedDedupeKeyOf } from '../../queue-jobs/debounce-keys.ts';
@@ -11,7 +12,8 @@ export const UNFINISHED: readonly QueueJobState[] = ['delayed', 'waiting', 'runn
 /** The states that can be listed by key. */
 export const KEYED_STATES: readonly QueueJobState[] = [...UNFINISHED, 'dead'];
 
-const SCAN_PAGE = 1000;
+export const SCAN_PAGE = 1000;
+const KEYS_AT_ONCE = 4;
 
 /** The most jobs in a page that may include large payloads or results, which can have 1 MiB each. */
 const LARGE_JOBS_MAX = 100;
@@ -75,15 +77,35 @@ export async function keyedIds(target: Target, filter: Parameters<typeof keyedPa
   return [...found];
 }
 
+/**
+ * Returns the ids of dead letters in the order in which to redrive them, so that those of a key run in the order in
+ * which they were added. Only the store knows that order, because jobs of one call have the same time.
+ */
+export async function inKeyOrder(
+  target: Target,
+  jobs: readonly Pick<StoredQueueJob, 'id' | 'key'>[],
+): Promise<string[]> {
+  const lines = await readEach(
+    [...Map.groupBy(jobs, ({ key }) => key)],
+    async ([key, line]) => {
+      const ids = new Set(line.map(({ id }) => id));
+      if (key === undefined || ids.size === 1) return [...ids];
+      return (await keyedIds(target, { key, isDead: true })).filter((id) => ids.has(id)).reverse();
+    },
+    KEYS_AT_ONCE,
+  );
+  return lines.flat();
+}
+
 /** Yields the jobs of a state in pages, without their payloads and results. */
-async function* pagesOf(
+export async function* pagesOf(
   { name, store, request }: Target,
   state: QueueJobState,
-): AsyncGenerator<readonly StoredQueueJob[]> {
+): AsyncGenerator<Awaited<ReturnType<QueueStore['list']>>> {
   let cursor: string | undefined;
   do {
     const page = await request(() => store.list(name, state, SCAN_PAGE, cursor, 0));
-    yield page.jobs;
+    yield page;
     cursor = page.next;
   } while (cursor !== undefined);
 }
@@ -101,9 +123,10 @@ export async function hasJobsToWaitFor(target: Target): Promise<boolean> {
 /** Whether every waiting job is blocked by a dead letter that holds its ordered key. */
 async function areAllHeld(target: Target): Promise<boolean> {
   const held = new Set<string | undefined>();
-  for await (const jobs of pagesOf(target, 'dead')) for (const { key, holdsKey } of jobs) if (holdsKey) held.add(key);
+  for await (const { jobs } of pagesOf(target, 'dead'))
+    for (const { key, holdsKey } of jobs) if (holdsKey) held.add(key);
   if (held.size === 0) return false;
-  for await (const jobs of pagesOf(target, 'waiting')) if (jobs.some(({ key }) => !held.has(key))) return false;
+  for await (const { jobs } of pagesOf(target, 'waiting')) if (jobs.some(({ key }) => !held.has(key))) return false;
   return true;
 }
 

@@ -4,14 +4,16 @@
  */
 
 import { type JobCondition, meets } from '../../../ports/job-condition.ts';
-import type { FinishRange, StoredQueueJob } from '../../../ports/queue-store.ts';
+import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { withTimeout } from '../../../runtime/async/time.ts';
 import type { Context } from '../../../runtime/context.ts';
 import { REQUEST_TIMEOUT_MS } from '../../../runtime/intercept.ts';
 import { queueStoreOf } from '../../queue-jobs/store.ts';
+import { checkErrorGroup } from '../../stats/error-groups.ts';
 import type { QueueListFilter } from '../options.ts';
-import { BulkChange, type BulkTarget, PAGE_MAX } from './bulk.ts';
+import { BulkChange, type BulkTarget, type JobFilter, PAGE_MAX } from './bulk.ts';
 import { finishRangeOf } from './finish-range.ts';
+import { inKeyOrder } from './keyed-jobs.ts';
 import { storeKeepMs } from './retention.ts';
 
 /**
@@ -30,6 +32,10 @@ export interface Seen {
 export const isSeen = (job: StoredQueueJob, { condition, ids }: Seen): boolean =>
   meets(job, condition) && (ids?.has(job.id) ?? true);
 
+function* pagesOf(ids: Iterable<string>): Generator<string[]> {
+  for (const left = [...ids]; left.length > 0;) yield left.splice(0, PAGE_MAX);
+}
+
 export type JobChange = 'cancel' | 'redrive' | 'delete';
 
 /**
@@ -39,25 +45,37 @@ export type JobChange = 'cancel' | 'redrive' | 'delete';
 export class SeenJobs {
   readonly #target: BulkTarget;
   readonly #seen: Seen;
-  readonly #range: FinishRange | undefined;
+  readonly #filter: JobFilter;
 
   /**
-   * @param period Limits the listing of finished jobs to a range of finish times. The store does not check it when it
+   * @param filter Limits the listing to a range of finish times, or to a group of errors. The store does not check it when it
    * changes a job. A job that has finished again since the operator saw it is excluded by `seen.condition` instead.
    */
-  constructor(context: Context<unknown>, queue: string, seen: Seen, period: QueueListFilter = {}) {
-    this.#range = finishRangeOf(period);
+  constructor(context: Context<unknown>, queue: string, seen: Seen, filter: QueueListFilter = {}) {
+    this.#filter = { range: finishRangeOf(filter), errorGroup: checkErrorGroup(filter.errorGroup) };
     this.#target = targetOf(context, queue);
     this.#seen = seen;
   }
 
   /** Yields the stored ids of the selected jobs, in pages. A page may be empty. */
   async *ids(): AsyncGenerator<readonly string[], void> {
-    const { condition, ids } = this.#seen;
-    if (ids === undefined)
-      for (const state of condition.states)
-        yield* new BulkChange(this.#target, {}).idsIn(state, condition, this.#range);
-    else for (const left = [...ids]; left.length > 0;) yield left.splice(0, PAGE_MAX);
+    const { ids } = this.#seen;
+    if (ids !== undefined) yield* pagesOf(ids);
+    else for await (const jobs of this.#listed()) yield jobs.map(({ id }) => id);
+  }
+
+  async *#listed(): AsyncGenerator<Pick<StoredQueueJob, 'id' | 'key'>[], void> {
+    const { condition } = this.#seen;
+    for (const state of condition.states)
+      yield* new BulkChange(this.#target, {}).jobsIn(state, condition, this.#filter);
+  }
+
+  async #inKeyOrder(): Promise<string[]> {
+    const { name, store, request } = this.#target;
+    const jobs = (this.#seen.ids === undefined ? await Array.fromAsync(this.#listed()) : []).flat().reverse();
+    for (const ids of pagesOf(this.#seen.ids ?? []))
+      for (const { id, key } of await request(() => store.get(name, ids, 0))) jobs.push({ id, key });
+    return inKeyOrder(this.#target, jobs);
   }
 
   /** Changes the selected jobs page by page, and yields the number of jobs changed in each page. */
@@ -66,7 +84,8 @@ export class SeenJobs {
     const { condition } = this.#seen;
     const send = (ids: readonly string[]): Promise<number> =>
       change === 'redrive' ? store.redrive(name, ids, condition) : store[change]!(name, ids, undefined, condition);
-    for await (const ids of this.ids()) yield ids.length === 0 ? 0 : await request(() => send(ids));
+    const pages = change === 'redrive' ? pagesOf(await this.#inKeyOrder()) : this.ids();
+    for await (const ids of pages) yield ids.length === 0 ? 0 : await request(() => send(ids));
   }
 }
 
@@ -86,8 +105,8 @@ export async function deleteJobsAddedUntil(
 }
 
 function targetOf(context: Context<unknown>, name: string): BulkTarget {
-  const { env, limiters } = context;
+  const { env, values, limiters } = context;
   const request: BulkTarget['request'] = (send) =>
     limiters.calls('queue').run(() => withTimeout(env, REQUEST_TIMEOUT_MS, `request for queue ${name}`, send));
-  return { env, name, store: queueStoreOf(context), request };
+  return { env, values, name, store: queueStoreOf(context), request };
 }

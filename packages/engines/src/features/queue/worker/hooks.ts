@@ -7,6 +7,7 @@ import { reasonOf } from '@quorate/patterns/base';
 import type { QueueJobState, QueueOutcome, StoredQueueJob } from '../../../ports/queue-store.ts';
 import { PendingSet } from '../../../runtime/async/pending-set.ts';
 import { withTimeout } from '../../../runtime/async/time.ts';
+import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
 import { REQUEST_TIMEOUT_MS } from '../../../runtime/intercept.ts';
 import type { Attempt, WorkerConfig } from './attempt.ts';
 
@@ -22,7 +23,11 @@ const current: AsyncLocalStorage<unknown> | undefined = asyncHooks && new asyncH
  */
 export const FINAL_ERROR: unique symbol = Symbol('final error');
 
+/** The error as the run stores it, if that differs. A filter reads that one, so it decides the group in the statistics. */
+export const STORED_ERROR: unique symbol = Symbol('stored error');
+
 export interface WithFinalError {
+  readonly [STORED_ERROR]?: ErrorDetails;
   readonly [FINAL_ERROR]?: unknown;
 }
 

@@ -4,7 +4,7 @@ import { MERGED_COUNT_MAX, type QueueOutcome } from '../../../ports/queue-store.
 import { readEach } from '../../../runtime/async/read-each.ts';
 import { withTimeout } from '../../../runtime/async/time.ts';
 import type { Context } from '../../../runtime/context.ts';
-import { errorDetailsOf } from '../../../runtime/errors/error-details.ts';
+import { type ErrorDetails, errorDetailsOf } from '../../../runtime/errors/error-details.ts';
 import { REQUEST_TIMEOUT_MS, withTimeouts } from '../../../runtime/intercept.ts';
 import { queueStoreOf } from '../../queue-jobs/store.ts';
 import { Meter } from '../../stats/meter.ts';
@@ -12,7 +12,7 @@ import type { BacklogProbe } from '../../stats/recorder.ts';
 import { minuteOf, queueOfSubject, type Subject, turnKeyOf } from '../../stats/storage.ts';
 import { LOOKUP_MAX_MS } from '../../stats/uncommitted.ts';
 import type { Attempt, WorkerConfig } from './attempt.ts';
-import { FINAL_ERROR, type WithFinalError } from './hooks.ts';
+import { FINAL_ERROR, STORED_ERROR, type WithFinalError } from './hooks.ts';
 
 /** The backlog is counted only up to this number, because counting takes time in proportion to the count. */
 const BACKLOG_MAX = 100_000;
@@ -70,7 +70,7 @@ async function takeTurn({ env, backend, serverClock }: Context<unknown>, subject
 type Config = Pick<WorkerConfig<unknown>, 'context' | 'name' | 'settings'> & { readonly handler: { kind: string } };
 type Counted = Pick<
   Attempt<unknown>,
-  'id' | 'job' | 'since' | 'receivedAt' | 'renewedAt' | 'tookMs' | 'mayBeCompleted' | 'history'
+  'job' | 'since' | 'receivedAt' | 'renewedAt' | 'tookMs' | 'mayBeCompleted' | 'history'
 >;
 
 /**
@@ -151,7 +151,8 @@ export class JobStats {
       tally.completed += Number(end.hasCompleted);
       tally.added += Number(end.startsNext);
     }
-    if (FINAL_ERROR in outcome) this.#failure(attempt, outcome, errorDetailsOf(outcome[FINAL_ERROR]));
+    if (FINAL_ERROR in outcome)
+      this.#failure(attempt, outcome, outcome[STORED_ERROR] ?? errorDetailsOf(outcome[FINAL_ERROR]));
     else if ('error' in outcome)
       this.#failure(attempt, outcome, {
         name: 'Error',
@@ -159,11 +160,17 @@ export class JobStats {
       });
   }
 
-  #failure({ id, job }: Counted, outcome: QueueOutcome, error: { name: string; message: string }): void {
+  #failure({ job }: Counted, outcome: QueueOutcome, error: ErrorDetails): void {
     const { kind } = outcome;
     const { keepMs = Number.POSITIVE_INFINITY, keepDeadMs, keepDeadMax } = this.#config.settings;
     const delayMs = outcome.kind === 'retry' ? outcome.delayMs : undefined;
-    this.#meter.failure({ outcome: kind === 'retry' ? 'retried' : 'failed', error, id, attempt: job.attempt, delayMs });
+    this.#meter.failure({
+      outcome: kind === 'retry' ? 'retried' : 'failed',
+      error,
+      jobId: job.id,
+      attempt: job.attempt,
+      delayMs,
+    });
     const keptMs = kind === 'complete' ? keepMs : kind === 'fail' && keepDeadMax !== 0 ? keepDeadMs : 0;
     if (kind !== 'retry' && keptMs < REPORTED_MS) this.#meter.tally().discarded++;
   }

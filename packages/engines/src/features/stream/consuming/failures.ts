@@ -64,7 +64,6 @@ export class Failures<Tx> {
     this.#config.meter?.failure({
       outcome: 'retried',
       error: errorDetailsOf(error),
-      id: events[0]!.id,
       attempt: failures,
       delayMs,
     });
@@ -124,7 +123,7 @@ export class Failures<Tx> {
   #report(cursor: Cursor, event: StoredStreamEvent | undefined, state: 'dead' | 'stuck', error: unknown): void {
     const attempt = Math.max(1, (cursor.failures ?? 0) + (cursor.crashes ?? 0));
     const work = describeEvents(this.#config, event === undefined ? [] : [event], attempt);
-    this.#config.meter?.failure({ outcome: 'failed', error: errorDetailsOf(error), id: event?.id, attempt });
+    this.#config.meter?.failure({ outcome: 'failed', error: errorDetailsOf(error), attempt });
     this.#config.log.context.hooks.failed(work, state, error);
   }
 

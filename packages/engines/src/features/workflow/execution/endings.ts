@@ -7,7 +7,7 @@ import { backoffSeconds } from '../../../runtime/async/retry.ts';
 import { EngineError, invalid, truncate } from '../../../runtime/errors/engine-error.ts';
 import { errorDetailsOf, errorFromDetails } from '../../../runtime/errors/error-details.ts';
 import { Operation } from '../../../runtime/tracing/operation.ts';
-import { FINAL_ERROR, type WithFinalError } from '../../queue/worker/hooks.ts';
+import { FINAL_ERROR, STORED_ERROR, type WithFinalError } from '../../queue/worker/hooks.ts';
 import { VALUE_MAX_BYTES as JOB_MAX_BYTES } from '../../queue-jobs/new-jobs.ts';
 import { failureText, type Outcome, type RunFailure, stuckText } from '../storage/format.ts';
 import { type Defect, describeDefect, type FunctionHost } from './function/function-host.ts';
@@ -61,7 +61,12 @@ export function stuckOutcome(
   const error = new EngineError('invalid-argument', message, { cause: defect.error && errorFromDetails(defect.error) });
   if (STUCK.isObserved) STUCK.begin({ engine: context.backend.name, name, id })(error);
   const original = defect.error === undefined ? error : originalOf(defect.error);
-  return { kind: 'fail', error: context.values.encodeText(stuckText(text, defect.error)), [FINAL_ERROR]: original };
+  return {
+    kind: 'fail',
+    error: context.values.encodeText(stuckText(text, defect.error)),
+    [FINAL_ERROR]: original,
+    [STORED_ERROR]: defect.error ?? { name: 'Error', message: text },
+  };
 }
 
 /**

@@ -4,6 +4,7 @@ import type { FinishRange, QueueJobState } from '../../../ports/queue-store.ts';
 import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import { checkName } from '../../../runtime/validation/arguments.ts';
 import { checkReverse, finishRangeOf, timeBoundOf } from '../../queue/management/finish-range.ts';
+import { checkErrorGroup } from '../../stats/error-groups.ts';
 import { JOB_STATES, type WorkflowRunState, type WorkflowRunSummary } from '../run-info.ts';
 import { keyTerm, tagTerm } from './terms.ts';
 
@@ -25,6 +26,11 @@ export interface WorkflowRunFilter {
   readonly finishedSince?: Date;
   /** The run finished or became stuck before this time. */
   readonly finishedUntil?: Date;
+  /**
+   * The run has failed, is stuck or retries a step with an error of this group: an `id` from the `errors` of `stats()`.
+   * Errors have no index, so the other failed and unfinished runs are read too.
+   */
+  readonly errorGroup?: string;
 }
 
 /** Options of {@link WorkflowRuns.find}. */
@@ -49,7 +55,7 @@ export interface WorkflowFindOptions extends WorkflowRunFilter {
 
 /** Options of {@link WorkflowRuns.counts}. */
 export interface WorkflowCountOptions extends WorkflowRunFilter {
-  /** Each count stops at this number. Unlimited by default. */
+  /** Each count stops at this number. By default, only those of finished runs without a filter stop, at 100,000. */
   readonly limit?: number | undefined;
 }
 
@@ -70,6 +76,8 @@ export interface RunQuery {
   /** If set, only runs whose job has this state match. It is set only if `phase` is `open`. */
   readonly state?: QueueJobState | undefined;
   readonly idPrefix?: string | undefined;
+  /** `search()` checks it, and `matches()` does not, because it needs the run's result. */
+  readonly errorGroup?: string | undefined;
   /**
    * Exclusive bounds on a run's sort key (`JobIndexEntry.position`), which begins with the run's start time. See
    * `JobIndexRange`.
@@ -126,6 +134,7 @@ export function queryOf(filter: WorkflowRunFilter): RunQuery {
     after: boundOf('since', since),
     before: boundOf('until', until),
     finished: finishRangeOf(filter),
+    errorGroup: checkErrorGroup(filter.errorGroup),
     isReversed: true,
   };
   return state === undefined ? query : inState(query, checkState(state));
@@ -141,8 +150,8 @@ export function orderedQueryOf(options: WorkflowFindOptions): RunQuery {
 }
 
 /** Whether the query selects every run. */
-export const isUnfiltered = ({ terms, phase, idPrefix, after, before, finished }: RunQuery): boolean =>
-  terms.length === 0 && (phase ?? idPrefix ?? after ?? before ?? finished) === undefined;
+export const isUnfiltered = ({ terms, phase, idPrefix, after, before, finished, errorGroup }: RunQuery): boolean =>
+  terms.length === 0 && (phase ?? idPrefix ?? after ?? before ?? finished ?? errorGroup) === undefined;
 
 /** Narrows `query` to the runs that come after the sort key `position`, in the query's order. */
 export function beyond(query: RunQuery, position: string): RunQuery {

@@ -24,8 +24,8 @@ export const finishPositionOf = ({ finishedAtMs, index }: StoredQueueJob): strin
 export const follows = ({ lastFinish, isReversed }: RunQuery, position: string): boolean =>
   lastFinish === undefined || (isReversed ? position < lastFinish : position > lastFinish);
 
-function statesOf({ phase }: RunQuery): readonly FinishedJobState[] {
-  if (phase === undefined) return FINISHED;
+function statesOf({ phase, errorGroup }: RunQuery): readonly FinishedJobState[] {
+  if (phase === undefined) return errorGroup === undefined ? FINISHED : ['dead', 'cancelled'];
   if (phase === 'open') return [];
   return [phase === 'completed' || phase === 'dead' ? phase : 'cancelled'];
 }

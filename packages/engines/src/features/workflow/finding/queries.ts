@@ -1,6 +1,7 @@
 /** Lists, counts and changes the runs that match a query. */
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
+import { countsUpTo, FINISHED_COUNT_MAX, type QueueJobCounts } from '../../queue-jobs/counts.ts';
 import { JOB_STATES, type WorkflowRunState } from '../run-info.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import { Backfills } from './backfill.ts';
@@ -71,7 +72,13 @@ export async function findPage(store: RunStore, wanted: RunQuery, limit: number,
   };
 }
 
-export type RunCounts = Record<WorkflowRunState, number>;
+/** The number of runs in each state. */
+export interface WorkflowRunCounts extends Readonly<Record<WorkflowRunState, number>> {
+  /** The finished states that may have more runs, because counting has stopped at the default limit. */
+  readonly capped?: readonly WorkflowRunState[];
+}
+
+type RunCounts = Record<WorkflowRunState, number>;
 
 const countsOf = async (count: (state: WorkflowRunState) => number | Promise<number>): Promise<RunCounts> =>
   Object.fromEntries(await Promise.all(RUN_STATES.map(async (state) => [state, await count(state)])));
@@ -86,20 +93,24 @@ const countsOf = async (count: (state: WorkflowRunState) => number | Promise<num
  */
 export async function countAll(
   store: RunStore,
-  jobs: Readonly<Record<StoredQueueJob['state'], number>>,
-  limit: number,
+  jobs: QueueJobCounts,
+  limit: number | undefined,
   send: 'call' | 'request' = 'call',
-): Promise<RunCounts> {
+): Promise<WorkflowRunCounts> {
   if (jobs.cancelled > 0) await store.context.state(Backfills).ensure(store);
-  return countsOf((state) =>
+  const counts = await countsOf((state) =>
     JOB_STATES[state] === 'cancelled' && jobs.cancelled > 0
-      ? store[send](() => store.port.countPhase(store.queue, phaseOf(state), limit))
+      ? store[send](() => store.port.countPhase(store.queue, phaseOf(state), limit ?? FINISHED_COUNT_MAX))
       : jobs[JOB_STATES[state]],
   );
+  const capped = RUN_STATES.filter((state) => phaseOf(state) !== 'open' && counts[state] === FINISHED_COUNT_MAX);
+  return limit !== undefined || capped.length === 0 ? counts : { ...counts, capped };
 }
 
-export async function countRuns(store: RunStore, query: RunQuery, limit: number): Promise<RunCounts> {
-  if (isUnfiltered(query)) return countAll(store, await store.call(() => store.port.counts(store.queue, limit)), limit);
+export async function countRuns(store: RunStore, query: RunQuery, max: number | undefined): Promise<WorkflowRunCounts> {
+  if (isUnfiltered(query))
+    return countAll(store, await store.call(() => countsUpTo(store.port, store.queue, max)), max);
+  const limit = max ?? Number.MAX_SAFE_INTEGER;
   await store.context.state(Backfills).ensure(store);
   const count = async (some: RunQuery): Promise<{ counts: RunCounts; total: number }> => {
     const counts = await countsOf(() => 0);

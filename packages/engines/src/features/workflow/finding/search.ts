@@ -6,9 +6,11 @@
  * page of each list, and checks only the jobs of the page that reaches farthest in the sort order. So the most
  * selective condition determines the cost.
  */
+import type { JobPhase } from '../../../ports/job-index.ts';
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { isInRange } from '../../queue/management/finish-range.ts';
 import type { RunStore } from '../storage/run-store.ts';
+import { FAILING_PHASES, FAILURE_MAX_BYTES, inErrorGroup } from './failed-runs.ts';
 import { beyond, type RunQuery, TIME_DIGITS } from './filter.ts';
 import { finishedJobs, finishPositionOf, follows } from './finished-jobs.ts';
 import { ANY_RUN, idTerm, isAmbiguous } from './terms.ts';
@@ -52,13 +54,19 @@ export function matches(query: RunQuery, job: StoredQueueJob): boolean {
 }
 
 function readOrdered(store: RunStore, query: RunQuery, limit: number): Promise<Candidates>[] {
-  const { terms, phase, after, before, isReversed } = query;
-  const lists = [...terms.map((term) => ({ term })), ...(phase === undefined ? [] : [{ phase }])];
-  return (lists.length === 0 ? [{ term: ANY_RUN }] : lists).map(async (list) => {
-    const range = { ...list, after, before, isReversed };
-    const positions = await store.call(() => store.port.search(store.queue, range, limit));
-    return { positions, isComplete: positions.length < limit };
-  });
+  const { terms, phase, errorGroup, after, before, isReversed } = query;
+  /** Reads the union of some lists. */
+  const read = async (lists: readonly ({ term: string } | { phase: JobPhase })[]): Promise<Candidates> => {
+    const pages = lists.map((list) =>
+      store.call(() => store.port.search(store.queue, { ...list, after, before, isReversed }, limit)),
+    );
+    const all = (await Promise.all(pages)).flat().sort();
+    const positions = [...new Set(isReversed ? all.reverse() : all)].slice(0, limit);
+    return { positions, isComplete: all.length < limit };
+  };
+  const phases = phase === undefined ? errorGroup && FAILING_PHASES : [phase];
+  const lists = [...terms.map((term) => [{ term }]), ...(phases ? [phases.map((each) => ({ phase: each }))] : [])];
+  return (lists.length === 0 ? [[{ term: ANY_RUN }]] : lists).map(read);
 }
 
 /**
@@ -208,6 +216,22 @@ async function* searchByFinish(
  * @param valueMaxBytes Jobs with a larger payload or result may be returned without them.
  */
 export async function* search(
+  store: RunStore,
+  wanted: RunQuery,
+  expected: number,
+  valueMaxBytes: number,
+): AsyncGenerator<StoredQueueJob[], void> {
+  const { errorGroup, phase } = wanted;
+  if (errorGroup === undefined) return yield* searchIndex(store, wanted, expected, valueMaxBytes);
+  if (phase !== undefined && !FAILING_PHASES.includes(phase)) return;
+  for await (const page of searchIndex(store, wanted, expected, Math.max(valueMaxBytes, FAILURE_MAX_BYTES))) {
+    const jobs = await inErrorGroup(store, page, errorGroup);
+    if (jobs.length > 0) yield jobs;
+  }
+}
+
+/** Like `search`, without the condition `errorGroup`. */
+async function* searchIndex(
   store: RunStore,
   wanted: RunQuery,
   expected: number,

@@ -2,6 +2,7 @@
 import type { WorkflowCallEvent } from '@quorate/patterns/workflow';
 import type { ErrorDetails } from '../../../../runtime/errors/error-details.ts';
 import { Meter } from '../../../stats/meter.ts';
+import { jobIdOf } from '../../storage/format.ts';
 import type { StepRequest } from '../function/function-host.ts';
 import type { ClaimedRun } from '../journal/journal.ts';
 
@@ -18,18 +19,19 @@ export function recordStep(
   const meter = Meter.of(context, `workflow/${name}`, step);
   if (meter === undefined) return;
   const tally = meter.tally();
+  const jobId = failure && jobIdOf(name, id);
   tally.run.add(tookMs);
   if (failure?.kind === 'retry' && failure.untilMs !== undefined)
     for (const each of [meter, Meter.of(context, `workflow/${name}`)!])
       each.failure({
         outcome: 'retried',
         error: failure.error,
-        id,
+        jobId,
         attempt,
         step,
         delayMs: failure.untilMs - context.serverClock.now(),
       });
   else if (failure?.kind === 'retry' || failure?.kind === 'failed')
-    meter.failure({ outcome: 'failed', error: failure.error, id, attempt });
+    meter.failure({ outcome: 'failed', error: failure.error, jobId, attempt });
   else tally.completed++;
 }
