@@ -117,6 +117,11 @@ export class OutboxRelay<M> {
     assert(this.#attemptsMax >= 1, `attemptsMax must be >= 1, not ${this.#attemptsMax}`);
   }
 
+  /** Whether the message at `position` has failed, and waits for its next attempt. */
+  isRetrying(position: number): boolean {
+    return this.#items.get(position)?.phase === 'delayed';
+  }
+
   /** All messages up to this position are settled. With `each`, it stays at the starting position. */
   get acknowledgedTo(): number {
     return this.#acknowledgedTo;
@@ -292,7 +297,7 @@ export class OutboxRelay<M> {
   }
 
   #add(entry: OutboxEntry<M>): void {
-    const item: Item<M> = { entry, phase: 'waiting', attempt: 0, why: '', timer: undefined };
+    const item: Item<M> = { entry, phase: 'waiting', attempt: entry.attempts ?? 0, why: '', timer: undefined };
     this.#items.set(entry.position, item);
     this.#size += this.#sizeOf(entry);
     const queue = this.#queues.get(entry.key);

@@ -22,6 +22,8 @@ export interface OutboxEntry<M> {
   readonly id: number;
   readonly key: string;
   readonly message: M;
+  /** The failed attempts of earlier relays, which count towards the next one's `attemptsMax`. Default 0. */
+  readonly attempts?: number;
 }
 
 export interface OutboxOptions {

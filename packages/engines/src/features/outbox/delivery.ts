@@ -12,7 +12,7 @@ export interface Delivery<M = unknown> extends Message<M> {
   readonly id: string;
   /** Greater than the position of every earlier message with the same key. */
   readonly position: number;
-  /** The number of this attempt, starting at 1. It restarts when another relay takes over. */
+  /** The number of this attempt, starting at 1. It includes the failed attempts of earlier relays. */
   readonly attempt: number;
   /** Aborts after `runMaxMs`, when another instance takes over, and when the timeout of `close()` expires. */
   readonly signal: AbortSignal;

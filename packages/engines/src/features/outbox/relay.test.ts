@@ -52,6 +52,32 @@ test.each([
   }),
 );
 
+test('the failed attempts of a message outlast its relays, until it is redriven or delivered', () =>
+  simulated(async (env) => {
+    const backend = new MemoryBackend(env);
+    const open = () => new Coordinator<never>(backend, env, undefined, { onWarning() {} });
+    const attempts: number[] = [];
+    const relayBriefly = async (isDown: boolean): Promise<void> => {
+      const shared = open();
+      const deliver = ({ attempt }: { attempt: number }): void => {
+        attempts.push(attempt);
+        if (isDown) throw new Error('down');
+      };
+      const relaying = shared.outbox().relay(deliver, { attemptsMax: 3, retryDelayMs: () => 60_000 });
+      await sleep(env, 300);
+      await shared.close();
+      await relaying;
+    };
+    const outbox = open().outbox();
+    await outbox.send(undefined, { key: 'a', body: 1 });
+    for (let relays = 0; relays < 4; relays++) await relayBriefly(true);
+    expect({ attempts, dead: await outbox.deadLetters() }).toMatchObject({ attempts: [1, 2, 3], dead: [{ key: 'a' }] });
+    await outbox.redrive('a');
+    for (const isDown of [true, false]) await relayBriefly(isDown);
+    const records = await backend.records.list('outbox-attempts/');
+    expect({ attempts, records }).toEqual({ attempts: [1, 2, 3, 1, 2], records: [] });
+  }));
+
 test('a slow key with more messages than the buffer holds delays no other key, and keeps its order', () =>
   simulated(async (env) => {
     const outbox = memory(env).outbox<number>();

@@ -16,6 +16,7 @@ import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import { storeError } from './dead-letter-errors.ts';
 import { type Attempted, Deliveries, describeMessage } from './deliveries.ts';
+import { FailedAttempts } from './failed-attempts.ts';
 import { PoisonDetector } from './poison-detector.ts';
 import { POLL_MIN_MS, Poller } from './poller.ts';
 import { kernelOptionsOf, type RelayConfig } from './relay-config.ts';
@@ -44,6 +45,7 @@ export class Relay<Tx, M> {
   readonly #store: RelayStore<Tx>;
   readonly #deliveries: Deliveries<Tx, M>;
   readonly #poisonDetector: PoisonDetector<Tx>;
+  readonly #failedAttempts: FailedAttempts<Tx>;
   readonly #poller: Poller;
   #state: State = { kind: 'running' };
   /** Settles when the state becomes `ended`. */
@@ -72,6 +74,7 @@ export class Relay<Tx, M> {
       this.#endIfDrained();
     });
     this.#poisonDetector = new PoisonDetector(config, lease, this.#warnings);
+    this.#failedAttempts = new FailedAttempts(config.context, config.name, lease);
     this.#poller = new Poller(config, () => this.#step({ kind: 'stored' }));
   }
 
@@ -96,7 +99,7 @@ export class Relay<Tx, M> {
       this.#kernelTimer?.[Symbol.dispose]();
       this.#poller.cancel();
       this.#deliveries.abortAll(signal.reason);
-      await this.#poisonDetector.stop();
+      await Promise.all([this.#poisonDetector.stop(), this.#failedAttempts.flush()]);
     }
     await this.#store.deleted();
     // The next relay has the same lease, so a late write of this one could dead-letter a message that it is delivering.
@@ -124,6 +127,7 @@ export class Relay<Tx, M> {
     this.#state = { kind, end: this.#isStale ? 'restart' : end };
     // Do this now, because the lease may be gone before the deliveries have finished.
     void this.#poisonDetector.stop();
+    void this.#failedAttempts.flush();
     this.#endIfDrained();
   }
 
@@ -146,8 +150,11 @@ export class Relay<Tx, M> {
     const { clock, timers } = this.#config.context.env;
     const effects: OutboxRelayEffect<NumberedMessage>[] = [];
     this.#kernel.step(input, clock.monotonic(), effects);
-    if (input.kind === 'failed' && this.#isRunning)
+    if (input.kind === 'failed' && this.#isRunning) {
       this.#warnings.failed(input.attempt ?? 0, input.why, attempted?.error);
+      if (attempted !== undefined && this.#kernel.isRetrying(input.position))
+        this.#failedAttempts.set(attempted.message, attempted.attempt);
+    }
     for (const effect of effects) this.#execute(effect, attempted);
     this.#kernelTimer?.[Symbol.dispose]();
     const { deadline } = this.#kernel;
@@ -160,6 +167,7 @@ export class Relay<Tx, M> {
     if (effect.kind === 'acknowledge') {
       this.#warnings.delivered();
       this.#store.deleteSoon(attempted!.message);
+      this.#failedAttempts.forget(effect.position);
     } else if (!this.#isRunning) return;
     else if (effect.kind === 'read') this.#read(effect).catch(this.#fail);
     else if (effect.kind === 'send') this.#deliver(effect).catch(this.#fail);
@@ -168,7 +176,11 @@ export class Relay<Tx, M> {
 
   async #read(effect: Effect<'read'>): Promise<void> {
     const { id, key, keys } = effect;
-    const found = await this.#store.exclusively(() => this.#store.read(effect));
+    const found = await this.#store.exclusively(async () => {
+      const messages = await this.#store.read(effect);
+      if (messages?.[0] !== undefined && !this.#failedAttempts.isLoaded) await this.#failedAttempts.load(messages[0]);
+      return messages;
+    });
     if (!this.#isRunning) return;
     // A failed read must not be mistaken for an empty one.
     if (found === undefined) {
@@ -177,7 +189,7 @@ export class Relay<Tx, M> {
     }
     const entries = found.map((message) => {
       const { position } = message;
-      return { position, id: position, key: message.key, message };
+      return { position, id: position, key: message.key, message, attempts: this.#failedAttempts.of(message) };
     });
     if (entries.length > 0) this.#poller.reset();
     else if (key === undefined && keys === undefined) this.#poller.schedule();
@@ -222,6 +234,7 @@ export class Relay<Tx, M> {
       await this.#waitToRetry();
       isFound = await this.#store.deadLetter(effect, key);
     }
+    if (isFound !== undefined) this.#failedAttempts.forget(effect.position);
     if (isFound === true) this.#warnings.deadLettered(effect.why, attempted?.error);
     if (isFound === true && attempted !== undefined)
       context.hooks.failed(describeMessage(name, attempted), 'dead', attempted.error ?? new Error(effect.why));
