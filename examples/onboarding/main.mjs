@@ -42,7 +42,7 @@ const onboarding = shared.workflow('onboarding', async (wf) => {
 });
 onboarding.work();
 
-// The stream already has events, so the trigger must say where it begins.
+// The trigger begins here, and leaves out the earlier event. Without `from`, it would also warn of that.
 onboarding.on(
   events,
   ({ key, body }) => {

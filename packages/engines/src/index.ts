@@ -126,7 +126,7 @@ export type {
   StreamEvent,
   StreamHandler,
 } from './features/stream/events.ts';
-export type { StreamSeekResult } from './features/stream/groups.ts';
+export type { StreamSeekPlan, StreamSeekResult } from './features/stream/groups.ts';
 export type {
   StreamAppendOptions,
   StreamBlockOptions,
@@ -134,6 +134,7 @@ export type {
   StreamGroupOwner,
   StreamOptions,
   StreamReadOptions,
+  StreamSeekOptions,
   StreamStart,
 } from './features/stream/options.ts';
 export type { StreamBrowseOptions, StreamPage } from './features/stream/reading/browse.ts';
@@ -156,7 +157,7 @@ export {
 } from './features/workflow/contract.ts';
 export type { AdminWorkflow } from './features/workflow/control/admin-workflow.ts';
 export type { WorkflowPlannedCall, WorkflowRedrivePlan } from './features/workflow/control/redrive-plan.ts';
-export type { WorkflowTriggerAction } from './features/workflow/events/trigger.ts';
+export type { WorkflowTriggerAction } from './features/workflow/events/run-actions.ts';
 export type { WorkflowRedriveAllOptions } from './features/workflow/finding/bulk.ts';
 export type {
   WorkflowCountOptions,

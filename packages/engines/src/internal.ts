@@ -10,6 +10,7 @@ export { unblockKey } from './features/outbox/dead-letters.ts';
 export { type Check, Inspection, type Symptom, tally } from './features/problems/check.ts';
 export { checksFor } from './features/problems/problems.ts';
 export { deleteJobsAddedUntil, type JobChange, type Seen, SeenJobs } from './features/queue/management/seen-jobs.ts';
+export { actionIdOf, actionQueueOf } from './features/queue/producer/stored-actions.ts';
 export { storedIdsOf } from './features/queue-jobs/job-ids.ts';
 export { listRegistered, pingRegistry, type RegistryEntry } from './features/registry/listing.ts';
 export { describeErrorGroup, errorGroupOf } from './features/stats/error-groups.ts';

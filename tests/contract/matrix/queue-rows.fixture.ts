@@ -167,6 +167,7 @@ const STREAMS: Rows = {
   'Stream.stats': reads(STREAM, (stream) => stream.stats()),
   'Stream.status': reads(STREAM, (stream) => stream.status()),
   'Stream.blocked': reads(STREAM, (stream) => stream.blocked('blocked')),
+  'Stream.seekPlan': reads(STREAM, (stream) => stream.seekPlan('paused', 'earliest')),
   'Stream.seek': writes(STREAM, (stream) => stream.seek('paused', 'earliest')),
   'Stream.redrive': { ...writesAll(STREAM, (stream) => stream.redrive('blocked')), order: STREAM_ORDER },
   'Stream.skip': { ...writesAll(STREAM, (stream) => stream.skip('blocked')), order: STREAM_ORDER },

@@ -23,6 +23,7 @@ export interface ListingFlags {
   readonly follow?: boolean;
   readonly after?: string;
   readonly position?: number;
+  readonly skipUnhandled?: boolean;
   readonly unencoded?: boolean;
   readonly fromStep?: string;
   readonly afterUndone?: 'keep' | 'repeat';

@@ -1,5 +1,13 @@
 import { once } from 'node:events';
-import type { Coordinator, ListOptions, Stream, StreamEvent, StreamStart, StreamStatus } from '@quorate/engines';
+import {
+  type Coordinator,
+  EngineError,
+  type ListOptions,
+  type Stream,
+  type StreamEvent,
+  type StreamStart,
+  type StreamStatus,
+} from '@quorate/engines';
 import { toJsonText } from '@quorate/engines/internal';
 import { definedOnly } from '@quorate/patterns/base';
 import { Option } from 'commander';
@@ -157,10 +165,14 @@ const actions: readonly Action[] = [
     arguments: ['<name>', '<group>', '<to>'],
     description: 'move a group to earliest, latest, a position or a time',
     isLong: true,
-    async run(shared, args, time) {
+    flags: ['skipUnhandled'],
+    async run(shared, args, time, { skipUnhandled }) {
       const [group, to] = [args[1]!, startOf(args[2]!)];
       const { stream } = await existing(shared, args, time);
-      const { position, lag } = await stream.seek(group, to);
+      const { position, lag } = await stream.seek(group, to, { skipUnhandled }).catch((error: unknown) => {
+        if (!(error instanceof EngineError && error.reason === 'seek-skips-events')) throw error;
+        throw new Error(`${error.message} (--skip-unhandled)`, { cause: error });
+      });
       const message = `stream ${stream.name}: group ${group} is after position ${position}, with a lag of ${lag}`;
       return { message, object: { name: stream.name, group, position, lag } };
     },
@@ -226,6 +238,7 @@ export const streams: Listing = {
     new Option('--position <position>', 'redrive or skip only this event, if it still blocks its partition').argParser(
       wholeNumber(1),
     ),
+    new Option('--skip-unhandled', 'let a seek that replays some partitions pass over unhandled events in others'),
     new Option('-f, --follow', 'make tail wait for new events'),
   ],
   actions,

@@ -1,6 +1,14 @@
 /** Adapts the checks of the features to the first page, and adds that of a cluster's members. */
 import type { Problem } from '@quorate/engines';
-import { checksFor, INTAKE_PREFIX, type Inspection, signalQueueOf, tally } from '@quorate/engines/internal';
+import {
+  actionQueueOf,
+  checksFor,
+  INTAKE_PREFIX,
+  type Inspection,
+  queueOfWorkflow,
+  signalQueueOf,
+  tally,
+} from '@quorate/engines/internal';
 import { byName, type ClusterStatus, healthProblem, nameOf } from '../../cluster/status.ts';
 import type { Shared } from '../../section.ts';
 import type { Params, Value } from '../../views.ts';
@@ -51,6 +59,7 @@ const PLACES: Readonly<Record<Problem['feature'], Place>> = {
     to(queue, part, kind) {
       if (part === 'schedules') return { section: 'schedules', queue };
       if (part === 'intake') return { queue: INTAKE_PREFIX + queue };
+      if (part === 'actions') return { queue: actionQueueOf(queue) };
       return { queue, ...(kind && JOB_STATES[kind] && { state: JOB_STATES[kind] }) };
     },
   },
@@ -60,6 +69,7 @@ const PLACES: Readonly<Record<Problem['feature'], Place>> = {
     to(workflow, part, kind) {
       if (part === 'schedules') return { section: 'schedules', workflow };
       if (part === 'intake') return { section: 'queues', queue: signalQueueOf(workflow) };
+      if (part === 'actions') return { section: 'queues', queue: actionQueueOf(queueOfWorkflow(workflow)) };
       return { workflow, ...(kind && RUN_STATES[kind] && { state: RUN_STATES[kind] }) };
     },
   },

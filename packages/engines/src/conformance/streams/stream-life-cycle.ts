@@ -10,6 +10,18 @@ function refuseSecond({ body }: { readonly body: string }): void {
 }
 
 export const streamLifeCycleCases: readonly EngineCase[] = [
+  streamCase('a seek that replays one partition and skips in another needs confirmation', async ({ stream }) => {
+    await stream.append(entries('a2', 'a3', 'c1', 'c3', 'c4', 'c5'));
+    const consumer = stream.consume('g', refuseSecond, QUICK);
+    await expectCode(() => consumer.stopWhenCaughtUp(), 'refused', 'catching up with a stopped partition');
+    expectEqual(await stream.seekPlan('g', 4), { position: 3, lag: 3, replayed: 3, skipped: 2 }, 'the plan');
+    await expectCode(() => stream.seek('g', 4), 'refused', 'an unconfirmed seek');
+    expectEqual((await stream.groups())[0]?.lag, 2, 'the lag after the refusal');
+    await stream.seek('g', 4, { skipUnhandled: true });
+    const { lag, startPosition } = (await stream.groups())[0]!;
+    expectEqual([lag, startPosition], [3, 4], 'the group after the confirmed seek');
+  }),
+
   streamCase('an event that is being retried is skipped by its position', async ({ stream, until }) => {
     await stream.append(['waits', 'runs', 'good'].map((body) => ({ key: 'a', body })));
     const calls: string[] = [];

@@ -134,7 +134,36 @@ export const workflowSignalCases: readonly EngineCase[] = [
       await deaf.signal('1', 'item', count, { startWith: null });
       await deaf.result('1');
       const listed = (await deaf.get('1'))?.signals.map(({ value }) => value);
-      expectEqual([keys.size, listed], [count, [count]], 'the runs so far, and the signals of the last');
+      expectEqual([keys.size, listed], [count, [1, 2].slice(0, count)], 'the runs so far, and their signals');
     }
+  }),
+
+  workflowCase('startWith waits behind a failed run, until it is redriven, cancelled or deleted', async (world) => {
+    let isDown = true;
+    const sent = new Set<string>();
+    const digests = world.client.shared.workflow(world.queue.name, async (wf, _: unknown) => {
+      const item = await wf.receive<string>('item');
+      await wf.step('send', () => (isDown ? Promise.reject(new Error('down')) : void sent.add(item)), {
+        attemptsMax: 1,
+      });
+    });
+    digests.work(QUICK);
+    for (const id of ['redriven', 'cancelled', 'deleted']) {
+      await digests.signal(id, 'item', `${id} 1`, { startWith: null, tags: ['mail'] });
+      await expectCode(() => digests.result(id), 'refused', 'the first run');
+      await digests.signal(id, 'item', `${id} 2`, { startWith: null });
+      const { state, signals, tags } = (await digests.get(id))!;
+      expectEqual([state, signals.length, tags], ['failed', 1, ['mail']], 'the run after another signal');
+    }
+    isDown = false;
+    const answers = [
+      await digests.redrive('redriven'),
+      await digests.cancel('cancelled'),
+      await digests.delete('deleted'),
+    ];
+    expectEqual(answers, [true, true, true], 'the results of the calls');
+    await digests.signal('deleted', 'item', 'deleted 3', { startWith: null });
+    for (const id of ['redriven', 'cancelled', 'deleted']) await digests.result(id);
+    expectEqual([...sent].sort(), ['cancelled 2', 'deleted 3', 'redriven 1', 'redriven 2'], 'the sent items');
   }),
 ];

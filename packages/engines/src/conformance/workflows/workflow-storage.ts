@@ -334,11 +334,11 @@ const runCases: readonly EngineCase[] = [
       const { waiting, running, dead } = await relays.counts();
       return waiting + running === 0 && dead === 1;
     });
-    const listed = (await orders.get('alone'))?.signals.map(({ value }) => value);
-    expectEqual(listed, ['late'], 'the signal that was committed after the end');
+    const refused = (await relays.list('dead')).jobs.map(({ errorDetails }) => errorDetails?.fields?.['reason']);
+    expectEqual(refused, ['run-finished'], 'the signal that was committed after the end');
   }),
 
-  workflowCase("a committed signal has the server's time, and reaches a full run", async ({ subject, ...world }) => {
+  workflowCase("a committed signal has the server's time, and keeps to the limits", async ({ subject, ...world }) => {
     const { shared, transaction } = world.client;
     if (transaction === undefined || shared.backend.queues!.completeWithin === undefined) return;
     const { name } = world.queue;
@@ -356,13 +356,16 @@ const runCases: readonly EngineCase[] = [
     const ahead = await subject.open({ wallAheadMs: hasOneWriter(world.client) ? 0 : HOUR_MS });
     try {
       const sender = ahead.shared.workflow(name, async () => {});
-      await ahead.transaction!((tx) => sender.signal('1', 'page', 'b'.repeat(9000), { tx }));
+      for (const page of ['x'.repeat(9000), 'b'])
+        await ahead.transaction!((tx) => sender.signal('1', 'page', page, { tx }));
     } finally {
       await ahead.close();
     }
     await sleep(subject.env, 5);
     pages.work(QUICK);
     expectEqual(await pages.result('1'), 'b', 'the second signal');
+    const dead = async () => (await shared.queue(`workflow-signals/${name}`).list('dead')).jobs;
+    await world.until('the dead letter of the large signal', async () => (await dead()).length === 1);
   }),
 
   workflowCase('cancel() ends a stuck run, or names terminate()', async ({ client: { shared }, queue, until }) => {

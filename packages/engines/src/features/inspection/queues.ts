@@ -4,6 +4,7 @@ import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { checkAbove, checkInteger } from '../../runtime/validation/arguments.ts';
+import { ACTIONS_PREFIX } from '../queue/producer/stored-actions.ts';
 import { countsUpTo, type QueueJobCounts } from '../queue-jobs/counts.ts';
 import { queueStoreOf } from '../queue-jobs/store.ts';
 import { countEach } from './counting.ts';
@@ -53,7 +54,7 @@ export async function listQueues<Tx>(
   return readEach(counted, async (queue) => {
     const oldestWaitingMs = queue.waiting === 0 ? undefined : await request(() => store.waitingMs(queue.name));
     const isHealthy = queue.dead + queue.delayed === 0 && (oldestWaitingMs ?? 0) < UNDRAINED_MS;
-    if (isHealthy && queue.name.startsWith(INTAKE_PREFIX)) return undefined;
+    if (isHealthy && [INTAKE_PREFIX, ACTIONS_PREFIX].some((prefix) => queue.name.startsWith(prefix))) return undefined;
     return { ...queue, ...(oldestWaitingMs !== undefined && { oldestWaitingMs }) };
   });
 }

@@ -19,8 +19,8 @@ export interface Problem {
   /** Its name. For actors, that of their group. For a cluster, that of the store, such as `kv`. */
   readonly name: string;
   /**
-   * The consumer group of a stream, or the type of actors. For a queue or a workflow, `schedules`, or `intake` for the
-   * messages from SQL and transactions.
+   * The consumer group of a stream, or the type of actors. For a queue or a workflow, `schedules`, `intake` for the
+   * messages from SQL and transactions, or `actions` for those of triggers.
    */
   readonly part?: string | undefined;
   /**

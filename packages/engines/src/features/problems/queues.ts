@@ -4,8 +4,10 @@ import { readEach } from '../../runtime/async/read-each.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import { isInternalQueue } from '../inspection/internal-names.ts';
 import { listQueues, type QueueStatus } from '../inspection/queues.ts';
+import { ACTIONS_PREFIX } from '../queue/producer/stored-actions.ts';
 import { queueStoreOf } from '../queue-jobs/store.ts';
 import { patternOf } from '../stats/error-groups.ts';
+import { QUEUE_PREFIX } from '../workflow/storage/format.ts';
 import { activeNames, discardedFailures, largerOf, retries } from './attempts.ts';
 import {
   CHECKS_AT_ONCE,
@@ -36,11 +38,11 @@ export const queuesCheck: Check = {
       const symptoms = listed.has(name) ? [] : await discardedFailures(inspection, `queue/${name}`);
       if (symptoms.length > 0) findings.push({ name, state: '', symptoms });
     }
-    for (const intake of await countQueues(inspection, (name) => name.startsWith(INTAKE_PREFIX))) {
-      const symptoms = await intakeSymptoms(inspection, intake);
-      if (symptoms.length > 0)
-        findings.push({ name: intake.name.slice(INTAKE_PREFIX.length), part: 'intake', state: '', symptoms });
-    }
+    const actionsOfRuns = ACTIONS_PREFIX + QUEUE_PREFIX;
+    const isIntake = (name: string): boolean =>
+      name.startsWith(INTAKE_PREFIX) || (name.startsWith(ACTIONS_PREFIX) && !name.startsWith(actionsOfRuns));
+    const intakes = await countQueues(inspection, isIntake);
+    findings.push(...(await intakeFindings(inspection, intakes, { intake: INTAKE_PREFIX, actions: ACTIONS_PREFIX })));
     return findings;
   },
 };
@@ -123,12 +125,29 @@ export async function backlog(inspection: Inspection, queue: QueueStatus, noun: 
     : symptom('error', 'late', waiting + interrupted, [noun, `without a worker, the oldest ${LATE}`]);
 }
 
-/** Reports on the messages that SQL or a transaction has sent, and that a worker has to pass on. */
-export async function intakeSymptoms(inspection: Inspection, intake: QueueStatus): Promise<Symptom[]> {
-  const { waiting, oldestWaitingMs = 0 } = intake;
-  const late = oldestWaitingMs > LATE_MS ? waiting : 0;
-  return [
-    ...(await givenUp(inspection, intake, 'dead-letters', 'rejected message')),
-    ...symptom('warning', 'late', late, ['message', `not taken in, the oldest ${LATE}`]),
-  ];
+/**
+ * Reports on the messages that SQL, a transaction or a trigger has sent, and that a worker has to pass on.
+ *
+ * @param prefixes What precedes the name of the queue or workflow in the name of each part's queue.
+ */
+export async function intakeFindings(
+  inspection: Inspection,
+  queues: readonly QueueStatus[],
+  prefixes: Readonly<Record<'intake' | 'actions', string>>,
+): Promise<Finding[]> {
+  const findings: Finding[] = [];
+  for (const [part, prefix] of Object.entries(prefixes))
+    for (const queue of queues.filter(({ name }) => name.startsWith(prefix))) {
+      const { waiting, oldestWaitingMs = 0 } = queue;
+      const noun = part === 'actions' ? 'action' : 'message';
+      const symptoms = [
+        ...(await givenUp(inspection, queue, 'dead-letters', `rejected ${noun}`)),
+        ...symptom('warning', 'late', oldestWaitingMs > LATE_MS ? waiting : 0, [
+          noun,
+          `not taken in, the oldest ${LATE}`,
+        ]),
+      ];
+      if (symptoms.length > 0) findings.push({ name: queue.name.slice(prefix.length), part, state: '', symptoms });
+    }
+  return findings;
 }

@@ -1,8 +1,10 @@
 import { readEach } from '../../runtime/async/read-each.ts';
 import type { QueueStatus } from '../inspection/queues.ts';
+import { ACTIONS_PREFIX } from '../queue/producer/stored-actions.ts';
 import { summaryOf } from '../workflow/run-info.ts';
 import { WorkflowRuns } from '../workflow/runs.ts';
 import { QUEUE_PREFIX, signalQueueOf } from '../workflow/storage/format.ts';
+import { heldRuns } from '../workflow/storage/held-runs.ts';
 import { RunStores } from '../workflow/storage/run-store.ts';
 import { activeNames, discardedFailures, largerOf, stepRetries } from './attempts.ts';
 import {
@@ -16,7 +18,7 @@ import {
   symptom,
   tally,
 } from './check.ts';
-import { backlog, countQueues, givenUp, intakeSymptoms } from './queues.ts';
+import { backlog, countQueues, givenUp, intakeFindings } from './queues.ts';
 
 /** The first page is small, so that a workflow with few recent failures costs little. */
 const PAGES = [10, 1000, 1000, 1000];
@@ -25,7 +27,8 @@ export const workflowsCheck: Check = {
   feature: 'workflow',
   isSupported: ({ queues }) => queues !== undefined,
   async run(inspection) {
-    const prefixes = [QUEUE_PREFIX, signalQueueOf('')];
+    const intakes = { intake: signalQueueOf(''), actions: ACTIONS_PREFIX + QUEUE_PREFIX };
+    const prefixes = [QUEUE_PREFIX, ...Object.values(intakes)];
     const queues = await countQueues(inspection, (name) => prefixes.some((prefix) => name.startsWith(prefix)));
     const own = queues.filter(({ name }) => name.startsWith(QUEUE_PREFIX));
     const findings = await readEach(own, (queue) => findingOf(inspection, queue), CHECKS_AT_ONCE);
@@ -34,12 +37,7 @@ export const workflowsCheck: Check = {
       const symptoms = listed.has(name) ? [] : await discardedFailures(inspection, `workflow/${name}`);
       if (symptoms.length > 0) findings.push({ name, state: '', symptoms });
     }
-    for (const intake of queues.filter(({ name }) => !name.startsWith(QUEUE_PREFIX))) {
-      const symptoms = await intakeSymptoms(inspection, intake);
-      if (symptoms.length > 0)
-        findings.push({ name: intake.name.slice(signalQueueOf('').length), part: 'intake', state: '', symptoms });
-    }
-    return findings;
+    return [...findings, ...(await intakeFindings(inspection, queues, intakes))];
   },
 };
 
@@ -53,11 +51,19 @@ async function findingOf(inspection: Inspection, queue: QueueStatus): Promise<Fi
     counts,
     symptoms: [
       ...(await givenUp(inspection, queue, 'stuck', 'stuck run')),
+      ...(queue.cancelled > 0 ? await waitingSignals(inspection, name) : []),
       ...largerOf(kept, await discardedFailures(inspection, `workflow/${name}`)),
       ...(queue.waiting + queue.delayed + queue.running > 0 ? await stepRetries(inspection, name) : []),
       ...(await backlog(inspection, queue, 'run')),
     ],
   };
+}
+
+/** Reports the failed runs behind which signals with `startWith` wait for an operator. */
+async function waitingSignals({ context, timeoutMs }: Inspection, name: string): Promise<Symptom[]> {
+  const runs = await heldRuns(context.state(RunStores).of(name, timeoutMs), COUNT_MAX + 1);
+  const error = runs[0] && summaryOf(context.values, name, runs[0]).error;
+  return symptom('error', 'stuck', runs.length, ['failed run', 'with waiting signals'], error);
 }
 
 /**

@@ -176,7 +176,9 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     decide: TriggerFunction<E, QueueTriggerAction<In>>,
     options: TriggerOptions = {},
   ): StreamConsumer {
-    return startTrigger(jobTargetOf(this.#context, this, this.#schema), stream, decide, options);
+    const read = (ids: readonly string[]) => this.#request(() => this.#store.get(this.name, ids, 0));
+    const owner = { name: this.name, addJobs: (jobs: readonly NewQueueJob[]) => this.addJobs(jobs), read };
+    return startTrigger(jobTargetOf(this.#context, owner, this.#schema), stream, decide, options);
   }
 
   /** @internal */

@@ -33,13 +33,51 @@ export interface StreamSeekResult {
   readonly lag: number;
 }
 
+/** The result of {@link Stream.seekPlan}. */
+export interface StreamSeekPlan extends StreamSeekResult {
+  /** The number of events that the group has already passed, and would get again. */
+  readonly replayed: number;
+  /** The number of events that the group has not handled, and would pass over. */
+  readonly skipped: number;
+}
+
 /**
  * Creates the group unless it exists, and returns it. Without `from`, a new group starts at the oldest event that the
  * stream still has.
  */
-export function join<Tx>(log: Log<Tx>, name: string, from: StreamStart | OwnedStart | undefined): Promise<Group> {
+export async function join<Tx>(log: Log<Tx>, name: string, from: StreamStart | OwnedStart | undefined): Promise<Group> {
   if (typeof from === 'object' && 'owner' in from) return joinAsOwner(log, name, from);
-  return create(log, name, (snapshot) => newGroup(log, snapshot, name, from));
+  const user = { hasConsumers: true } as const;
+  const make = async (snapshot: Snapshot): Promise<Group> => ({
+    ...(await newGroup(log, snapshot, name, from)),
+    ...user,
+  });
+  const group = await takeIfUnused(log, await create(log, name, make), user);
+  if (group.owner !== undefined) throw inUse(log, group, 'the consumer');
+  return group;
+}
+
+/** Records who uses a group that has no user yet, such as one that `seek()` has created. Returns the stored group. */
+async function takeIfUnused<Tx>(
+  log: Log<Tx>,
+  found: Group,
+  user: Pick<Group, 'owner' | 'hasConsumers'>,
+): Promise<Group> {
+  let group = found;
+  const isUsed = (): boolean => (group.owner ?? group.hasConsumers) !== undefined;
+  if (isUsed()) return group;
+  await log.changeHeader((snapshot) => {
+    group = existing(log, snapshot, found.name);
+    if (isUsed()) return undefined;
+    group = { ...group, ...user };
+    return withGroup(log, snapshot, group);
+  });
+  return group;
+}
+
+function inUse<Tx>(log: Log<Tx>, { name, owner }: Group, newcomer: string): EngineError {
+  const user = owner === undefined ? 'a consumer' : `${owner.kind} ${owner.name}`;
+  return invalid(`the group ${name} of stream ${log.name} belongs to ${user}: pass another group to ${newcomer}`);
 }
 
 async function newGroup<Tx>(log: Log<Tx>, snapshot: Snapshot, name: string, from?: StreamStart): Promise<Group> {
@@ -47,30 +85,28 @@ async function newGroup<Tx>(log: Log<Tx>, snapshot: Snapshot, name: string, from
   return (await placed(log, snapshot, name, from ?? 'earliest')).group;
 }
 
-/**
- * Joins the group of a trigger or of `wf.waitFor()`, and records its workflow or queue as the owner. An existing group
- * without an owner is taken over, so that a trigger can replace a consumer and continue at its position.
- */
-async function joinAsOwner<Tx>(log: Log<Tx>, name: string, { owner, from, declaredAt }: OwnedStart): Promise<Group> {
-  const ageMs = Math.floor(log.context.env.clock.monotonic() - declaredAt);
-  const subject = `${owner.kind} ${owner.name}`;
-  const group = await create(log, name, async (snapshot) => {
-    const { header, state } = snapshot;
-    if (from === undefined && state.head > 0) {
-      const [first] = header.value.trimmed > 0 ? [] : await log.peek([{ after: 0 }]);
-      if (first === undefined || first.timeMs <= state.nowMs - ageMs)
-        throw invalid(
-          `the trigger of ${subject} is new, but stream ${log.name} already has events: pass { from: 'latest' } to ignore them, or { from: 'earliest' } to act on them`,
-        );
-    }
-    return { ...(await newGroup(log, snapshot, name, from)), owner };
-  });
-  if (group.owner === undefined)
-    await log.changeHeader((snapshot) => withGroup(log, snapshot, { owner, ...existing(log, snapshot, name) }));
-  else if (group.owner.kind !== owner.kind || group.owner.name !== owner.name)
-    throw invalid(
-      `the group ${name} of stream ${log.name} belongs to ${group.owner.kind} ${group.owner.name}: pass another group to the trigger of ${subject}`,
-    );
+/** Joins the group of a trigger or of `wf.waitFor()`, and records its workflow or queue as the owner. */
+async function joinAsOwner<Tx>(log: Log<Tx>, name: string, start: OwnedStart): Promise<Group> {
+  const { owner, from, declaredAt } = start;
+  const subject = `the trigger of ${owner.kind} ${owner.name}`;
+  await start.beforeJoin?.();
+  let made: { readonly epoch: string; readonly leftOut: number } | undefined;
+  const make = async (snapshot: Snapshot): Promise<Group> => {
+    if (from !== undefined) return { ...(await newGroup(log, snapshot, name, from)), owner };
+    // The store has read its clock before its response arrived. So this time can be slightly early, but never late.
+    const declaredMs = Math.floor(snapshot.state.nowMs - (log.context.env.clock.monotonic() - declaredAt));
+    const position = await positionBefore(log, snapshot, declaredMs);
+    const { group } = await placed(log, snapshot, name, position + 1);
+    made = { epoch: group.epoch, leftOut: position - snapshot.header.value.trimmed };
+    return { ...group, owner };
+  };
+  const group = await takeIfUnused(log, await create(log, name, make), { owner });
+  if (group.owner?.kind !== owner.kind || group.owner.name !== owner.name) throw inUse(log, group, subject);
+  if (made?.epoch === group.epoch && made.leftOut > 0) {
+    const events = made.leftOut === 1 ? '1 earlier event' : `${made.leftOut} earlier events`;
+    const message = `${subject} is new, and leaves out ${events} of stream ${log.name}: to act on them, seek() its group ${name} to 'earliest'`;
+    log.context.warnings.emit('QUORATE_STREAM', message);
+  }
   return group;
 }
 
@@ -102,18 +138,49 @@ async function create<Tx>(log: Log<Tx>, name: string, make: (snapshot: Snapshot)
   return group!;
 }
 
-export async function seek<Tx>(log: Log<Tx>, name: string, to: StreamStart): Promise<StreamSeekResult> {
+/** Counts the events between the cursors of a group and `start`. A new group has none. */
+function distanceTo(snapshot: Snapshot, { name, start }: Group): Pick<StreamSeekPlan, 'replayed' | 'skipped'> {
+  const former = snapshot.group(name);
+  const distance = { replayed: 0, skipped: 0 };
+  for (const { slot, value } of former === undefined ? [] : snapshot.cursors(former)) {
+    // Events that retention has deleted are lost with or without the seek.
+    const ahead = start[slot]! - Math.max(value.offset, snapshot.header.value.floors[slot]!);
+    distance[ahead > 0 ? 'skipped' : 'replayed'] += Math.abs(ahead);
+  }
+  return distance;
+}
+
+export async function seekPlan<Tx>(log: Log<Tx>, name: string, to: StreamStart): Promise<StreamSeekPlan> {
+  await log.inspect();
+  const snapshot = await log.load([cursorsOf(name)]);
+  checkNotTrimmed(log.name, snapshot.header.value, to);
+  const { group, position } = await placed(log, snapshot, name, to);
+  return { position, lag: snapshot.state.head - position, ...distanceTo(snapshot, group) };
+}
+
+export async function seek<Tx>(
+  log: Log<Tx>,
+  name: string,
+  to: StreamStart,
+  skipUnhandled: boolean,
+): Promise<StreamSeekResult> {
   await log.load();
   await log.open();
   await log.loadLatest();
   let result!: StreamSeekResult;
-  await log.changeHeader(async (snapshot) => {
+  await log.change([cursorsOf(name)], async (snapshot) => {
     const former = snapshot.group(name);
     checkNotTrimmed(log.name, snapshot.header.value, to);
     const { group, position } = await placed(log, snapshot, name, to);
+    const { replayed, skipped } = distanceTo(snapshot, group);
+    if (replayed > 0 && skipped > 0 && !skipUnhandled) {
+      const message = `the seek would make group ${name} of stream ${log.name} replay ${replayed} events, and pass over ${skipped} that it has not handled in other partitions: let those partitions catch up, seek further back, or confirm with skipUnhandled`;
+      throw new EngineError('refused', message, { reason: 'seek-skips-events', outcome: 'not-applied' });
+    }
     result = { position, lag: snapshot.state.head - position };
-    const { isPaused, owner } = former ?? {};
-    return withGroup(log, snapshot, { ...group, id: former && idOf(former), isPaused, owner });
+    const { isPaused, owner, hasConsumers } = former ?? {};
+    const header = withGroup(log, snapshot, { ...group, id: former && idOf(former), isPaused, owner, hasConsumers });
+    return [writeOf(log.context.env, snapshot.header, header)];
   });
   // The seek has changed only the header, which a batch's transaction does not check. Rewriting the cursors changes
   // their versions, so that batches from before the seek cannot commit.
@@ -264,7 +331,8 @@ async function placed<Tx>(
   // `new Date()` could count as future, and the group would skip the next events.
   const notBeforeMs = typeof to === 'object' && to.getTime() > Math.ceil(env.clock.wall()) ? to.getTime() : undefined;
   const start = await offsetsAt(log, snapshot, position);
-  return { group: { name, epoch: randomId(env), start, sinceMs: snapshot.state.nowMs, notBeforeMs }, position };
+  const sinceMs = snapshot.state.nowMs;
+  return { group: { name, epoch: randomId(env), start, startPosition: position + 1, sinceMs, notBeforeMs }, position };
 }
 
 async function positionOf<Tx>(log: Log<Tx>, snapshot: Snapshot, to: StreamStart): Promise<number> {

@@ -96,6 +96,12 @@ export interface StreamBlockOptions {
   readonly position?: number;
 }
 
+/** Options of {@link Stream.seek}. */
+export interface StreamSeekOptions {
+  /** Confirms a seek that replays events in some partitions, and passes over unhandled ones in others. Default false. */
+  readonly skipUnhandled?: boolean | undefined;
+}
+
 /** Where a group continues: at a position, at the first event that is not older than a time, or at either end. */
 export type StreamStart = 'earliest' | 'latest' | number | Date;
 
@@ -152,9 +158,11 @@ export interface StreamGroupOwner {
 /** The starting point of a group that belongs to a trigger or to `wf.waitFor()`. */
 export interface OwnedStart {
   readonly owner: StreamGroupOwner;
+  /** Called before each attempt to join the group. */
+  beforeJoin?: (() => Promise<void> | undefined) | undefined;
   /**
-   * Where a new group starts. It may be undefined only if the stream had no events at `declaredAt`. Otherwise creating
-   * the group fails. `declaredAt` is when the application declared the trigger, on the monotonic clock.
+   * Where a new group starts. If undefined, it starts at `declaredAt`, which is when the application declared the
+   * trigger, on the monotonic clock.
    */
   readonly from: StreamStart | undefined;
   readonly declaredAt: number;
@@ -245,7 +253,7 @@ export function consumeSettings(
   env: EngineEnv,
   call: 'consume' | 'consumeBatches',
   options: StreamConsumeOptions,
-  owner?: StreamGroupOwner,
+  { owner, beforeJoin }: Partial<Pick<OwnedStart, 'owner' | 'beforeJoin'>> = {},
 ): ConsumeSettings {
   const { whenPoisoned = 'stop', concurrentMax = call === 'consume' || owner !== undefined ? 10 : 1 } = options;
   const from = options.from == null ? undefined : checkStart('from', options.from);
@@ -258,7 +266,7 @@ export function consumeSettings(
     isBatched: call === 'consumeBatches',
     isInternal: owner?.role === 'waits',
     isWrapped: owner === undefined,
-    from: owner === undefined ? from : { owner, from, declaredAt: env.clock.monotonic() },
+    from: owner === undefined ? from : { owner, beforeJoin, from, declaredAt: env.clock.monotonic() },
     concurrentMax: checkInteger('concurrentMax', concurrentMax, 1),
     sizeMax: checkInteger('sizeMax', options.sizeMax ?? 100, 1, STREAM_PAGE_MAX),
     attemptsMax: checkInteger('attemptsMax', options.attemptsMax ?? 20, 1),

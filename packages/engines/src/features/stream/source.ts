@@ -1,4 +1,5 @@
 /** The interface through which triggers and `wf.waitFor()` use a stream. */
+import type { Running } from '../../runtime/declarations.ts';
 import type { QueueSchema } from '../queue-jobs/schema.ts';
 import type { StreamConsumer } from './consuming/stream-consumer.ts';
 import type { StreamBatchHandler } from './events.ts';
@@ -14,6 +15,8 @@ export interface OwnedConsumer {
    */
   readonly identity: readonly unknown[];
   readonly options: StreamConsumeOptions;
+  /** Called before each attempt to join the group. */
+  beforeJoin?(): Promise<void> | undefined;
   readonly handle: StreamBatchHandler<unknown, unknown>;
 }
 
@@ -21,5 +24,5 @@ export interface StreamSource {
   readonly log: Log<unknown>;
   readonly schema: QueueSchema | undefined;
   /** Like `consumeBatches()`, with the defaults of `consume()`. */
-  consume(consumer: OwnedConsumer): StreamConsumer;
+  consume(consumer: OwnedConsumer): StreamConsumer & Running;
 }

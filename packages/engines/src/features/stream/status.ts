@@ -70,6 +70,8 @@ export interface StreamGroupStatus extends StreamProgress {
   readonly paused: boolean;
   /** The workflow or queue that the group works for. Set if the group belongs to a trigger or to `wf.waitFor()`. */
   readonly owner?: StreamGroupOwner;
+  /** The position at which the group began, or to which `seek()` has last moved it. It leaves out earlier events. */
+  readonly startPosition?: number;
   /** Every partition, in order. */
   readonly partitions: readonly StreamPartitionStatus[];
 }
@@ -195,6 +197,7 @@ function groupStatus(group: Group, partitions: readonly StreamPartitionStatus[])
     stopped: stopped.length,
     paused: group.isPaused === true,
     ...(group.owner && { owner: group.owner }),
+    ...(group.startPosition !== undefined && { startPosition: group.startPosition }),
     error,
     errorAt,
     errorDetails,

@@ -1,6 +1,7 @@
 import { OwnContext } from '@quorate/patterns/base';
 import type { NewStreamEvent, StoredStreamEvent } from '../../ports/stream-store.ts';
 import type { Context } from '../../runtime/context.ts';
+import type { Running } from '../../runtime/declarations.ts';
 import { expectUsable } from '../../runtime/durability.ts';
 import { invalid } from '../../runtime/errors/engine-error.ts';
 import { outsideAll } from '../../runtime/process/lock-scopes.ts';
@@ -32,9 +33,10 @@ import {
   withTrace,
 } from './events.ts';
 import { examplesOfEvents } from './failed-events.ts';
-import { redrive, type StreamSeekResult, seek, setPaused, skip } from './groups.ts';
+import { redrive, type StreamSeekPlan, type StreamSeekResult, seek, seekPlan, setPaused, skip } from './groups.ts';
 import {
   checkBlockOptions,
+  checkBoolean,
   checkShortName,
   checkStart,
   consumeSettings,
@@ -43,6 +45,7 @@ import {
   type StreamConsumeOptions,
   type StreamOptions,
   type StreamReadOptions,
+  type StreamSeekOptions,
   type StreamStart,
   streamSettings,
 } from './options.ts';
@@ -236,7 +239,7 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
 
   /** @internal */
   get source(): StreamSource {
-    const consume = (owned: OwnedConsumer): StreamConsumer =>
+    const consume = (owned: OwnedConsumer): StreamConsumer & Running =>
       this.#consume('consumeBatches', owned.group, { kind: 'batch', run: owned.handle }, owned.options, owned);
     return { log: this.#handle.log as StreamSource['log'], schema: this.#schema, consume };
   }
@@ -247,11 +250,11 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
     handler: { readonly kind: 'single' | 'batch'; readonly run: unknown },
     options: StreamConsumeOptions,
     owned?: OwnedConsumer,
-  ): StreamConsumer {
+  ): StreamConsumer & Running {
     checkShortName(group, 'group');
     checkFunction('handler', handler.run);
     const context = this.#context;
-    const settings = consumeSettings(context.env, call, options, owned?.owner);
+    const settings = consumeSettings(context.env, call, options, owned);
     context.shutdown.closing.throwIfAborted();
     expectUsable(context);
     const { log, upkeep, appender } = this.#handle;
@@ -328,11 +331,20 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
    * If `to` is `earliest` or a time, and retention has deleted events that the group would have read, the call is
    * refused with the reason `trimmed`.
    *
+   * A seek that would replay events in some partitions, and pass over unhandled ones in others, is refused with the
+   * reason `seek-skips-events`, unless `skipUnhandled` is set.
+   *
    * If `to` is a future time, the group skips all events before that time. The caller's clock decides whether a time is
    * in the future, and the backend's clock sets the `time` of events.
    */
-  async seek(group: string, to: StreamStart): Promise<StreamSeekResult> {
-    return seek(this.#handle.log, checkShortName(group, 'group'), checkStart('the target of seek()', to));
+  async seek(group: string, to: StreamStart, options: StreamSeekOptions = {}): Promise<StreamSeekResult> {
+    const skips = checkBoolean('skipUnhandled', options.skipUnhandled ?? false);
+    return seek(this.#handle.log, checkShortName(group, 'group'), checkStart('the target of seek()', to), skips);
+  }
+
+  /** Returns what `seek()` would do, and changes nothing. */
+  async seekPlan(group: string, to: StreamStart): Promise<StreamSeekPlan> {
+    return seekPlan(this.#handle.log, checkShortName(group, 'group'), checkStart('the target of seekPlan()', to));
   }
 
   /** Lists the groups, sorted by name, with the position, lag and last error of each. */

@@ -15,6 +15,7 @@ export const WITHIN: ExposedClass = exposedClass<Within<unknown>>(Within, 'withi
     whenUsed: true,
     ifRunning: true,
     startWith: true,
+    tags: true,
   }),
   schedules: throws(ANY),
   once: throws(ANY, ANY, { body: true, keepMs: true }),

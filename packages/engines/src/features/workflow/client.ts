@@ -6,8 +6,8 @@ import {
   type TriggerOptions,
 } from '../queue/producer/triggers.ts';
 import type { StreamConsumer } from '../stream/consuming/stream-consumer.ts';
-import { checkSchemas, type WorkflowSchemas } from './contract.ts';
-import type { WorkflowTriggerAction } from './events/trigger.ts';
+import { type CheckedSchemas, checkSchemas, type WorkflowSchemas } from './contract.ts';
+import type { WorkflowTriggerAction } from './events/run-actions.ts';
 import type { WorkflowClientOptions, WorkflowStartOptions } from './options.ts';
 import { WorkflowRuns } from './runs.ts';
 import type { WorkflowSignals } from './schemas.ts';
@@ -22,10 +22,13 @@ export class WorkflowClient<I = unknown, R = unknown, Tx = never, S = WorkflowSi
   S
 > {
   readonly #declared: Workflow<unknown, void, Tx>;
+  readonly #schemas: CheckedSchemas | undefined;
 
   /** @internal */
   constructor(context: Context<unknown>, name: string, options: WorkflowClientOptions, schemas?: WorkflowSchemas) {
-    super(context, name, options.timeoutMs, schemas && checkSchemas(schemas));
+    const checked = schemas && checkSchemas(schemas);
+    super(context, name, options.timeoutMs, checked);
+    this.#schemas = checked;
     // This `Workflow` is used only to start runs. No worker ever calls its function, so an empty one will do.
     this.#declared = new Workflow(context, name, async () => {}, { ...options, schema: schemas?.schema });
   }
@@ -50,7 +53,7 @@ export class WorkflowClient<I = unknown, R = unknown, Tx = never, S = WorkflowSi
     decide: TriggerFunction<E, WorkflowTriggerAction<I, S>>,
     options: TriggerOptions = {},
   ): StreamConsumer {
-    const trigger = this.#declared.triggerOf(ANY_VERSION, this as unknown as WorkflowRuns);
+    const trigger = this.#declared.triggerOf(ANY_VERSION, this.#schemas);
     return startTrigger(trigger, stream, decide as TriggerFunction<E, WorkflowTriggerAction>, options);
   }
 

@@ -85,11 +85,15 @@ export interface WorkflowSignalOptions<Tx = never, IfRunning extends boolean = b
    */
   readonly ifRunning?: IfRunning | undefined;
   /**
-   * The input with which to start a run if no unfinished run has the id. The new run replaces a finished one. Pass null
-   * for a workflow without input. If a run completes before it has received all signals that were sent with this
-   * option, a new run is started for them.
+   * The input with which to start a run if no unfinished run has the id. Pass null for a workflow without input. If a
+   * run completes before it has received all signals that were sent with this option, a new run is started for them.
+   *
+   * The new run replaces a completed, cancelled or terminated one. A failed run is never replaced: the signal waits
+   * until that run is redriven, cancelled or deleted.
    */
   readonly startWith?: (unknown extends I ? I : undefined extends I ? Exclude<I, void> | null : I) | undefined;
+  /** With `startWith`: the tags of the new run. A run that replaces another keeps the tags of that one. */
+  readonly tags?: readonly string[] | undefined;
   /** An open transaction of the application. A worker delivers the signal after the transaction has committed. */
   readonly tx?: Tx | undefined;
 }
@@ -138,6 +142,14 @@ export interface WorkflowWorkOptions extends Pick<QueueWorkOptions, 'ttlMs' | 'p
    */
   readonly keepMs?: number | undefined;
 }
+
+export const SIGNAL_OPTIONS: Names<Omit<WorkflowSignalOptions, 'tx'>> = {
+  dedupeKey: true,
+  whenUsed: true,
+  ifRunning: true,
+  startWith: true,
+  tags: true,
+};
 
 export const ATTEMPT_OPTIONS: Names<WorkflowAttemptOptions> = { attemptsMax: true, retryDelayMs: true, runMaxMs: true };
 

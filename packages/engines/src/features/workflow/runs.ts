@@ -59,6 +59,7 @@ import type { PostResult } from './storage/inbox-writer.ts';
 import { rejectionsOf } from './storage/replies.ts';
 import { RunStore, RunStores } from './storage/run-store.ts';
 import { READ_MAX_LENGTH, snapshotOf } from './storage/snapshot.ts';
+import { giveUpFailedRun } from './storage/start-with.ts';
 import { startAnyVersion } from './versions/any-version.ts';
 import { MissingVersions } from './versions/missing-versions.ts';
 
@@ -347,7 +348,8 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
 
   /**
    * Asks a run to stop: its pending calls reject with an `AbortError`, its children are cancelled, and its
-   * compensations run. Returns false if it has finished or does not exist.
+   * compensations run. Returns false if it has finished or does not exist. A failed run for which signals with
+   * `startWith` are waiting is given up, and the next run begins.
    *
    * A stuck run is redriven, and the call waits for it for up to `timeoutMs`. If it gets stuck again, the call rejects
    * with `refused` and the reason `run-stuck`. Then fix the cause, or call `terminate()`.
@@ -358,7 +360,7 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
     let result = await this.#requestCancellation(store, id);
     if (result === 'ended' && this.#mayBeFromSql && (await this.#job(id)) !== undefined)
       result = await this.#requestCancellation(store, id);
-    if (result !== 'stuck') return result !== 'ended';
+    if (result !== 'stuck') return result !== 'ended' || giveUpFailedRun(store, jobId);
     await store.jobQueue.result(jobId, { waitMaxMs: store.timeoutMs }).catch(() => {});
     const job = await this.#job(id);
     if (job?.state !== 'dead') return true;

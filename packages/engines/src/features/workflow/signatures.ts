@@ -10,6 +10,7 @@ import { SCHEDULES } from '../schedule/signatures.ts';
 import { STATS_OPTIONS } from '../stats/stats.ts';
 import { WorkflowClient } from './client.ts';
 import { AdminWorkflow } from './control/admin-workflow.ts';
+import { SIGNAL_OPTIONS } from './options.ts';
 import { WorkflowRuns } from './runs.ts';
 import { Workflow } from './workflow.ts';
 
@@ -32,13 +33,7 @@ const RUNS: ExposedClass = exposedClass<WorkflowRuns>(
   WorkflowRuns,
   'workflow',
   {
-    signal: rejects(ANY, ANY, SIGNAL_VALUE, {
-      dedupeKey: true,
-      whenUsed: true,
-      ifRunning: true,
-      startWith: true,
-      tx: true,
-    }),
+    signal: rejects(ANY, ANY, SIGNAL_VALUE, { ...SIGNAL_OPTIONS, tx: true }),
     signalWithin: INTERNAL,
     request: inSteps(rejects(ANY, ANY, SIGNAL_VALUE, { dedupeKey: true, whenUsed: true, ...RESULT_OPTIONS })),
     result: rejects(ANY, RESULT_OPTIONS),

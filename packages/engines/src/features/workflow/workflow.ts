@@ -15,8 +15,11 @@ import { validated, validateSynchronously } from '../queue-jobs/schema.ts';
 import { declareShards } from '../queue-jobs/store.ts';
 import type { StreamConsumer } from '../stream/consuming/stream-consumer.ts';
 import { committedRun, startBehindSql } from './committed-starts.ts';
+import type { CheckedSchemas } from './contract.ts';
+import { SignalSender } from './control/signal-sender.ts';
 import { deadlineOf } from './deadline.ts';
-import { RunTrigger, type WorkflowTriggerAction } from './events/trigger.ts';
+import type { WorkflowTriggerAction } from './events/run-actions.ts';
+import { RunTrigger } from './events/trigger.ts';
 import { checkPromise } from './execution/promises/call-promises.ts';
 import { startWorker } from './execution/worker.ts';
 import {
@@ -142,14 +145,14 @@ export class Workflow<I = unknown, R = unknown, Tx = never, S = WorkflowSignals>
       options,
       async (id, input, own) =>
         void (await this.startVersion(await newestVersion(this.#definition), id, input as I, own, true)),
+      this.triggerOf(this.version, this.#definition).companion,
     );
   }
 
   /**
    * Starts a trigger in this process: a consumer group that calls `decide` for each event. `decide` returns which runs
-   * to start, signal or cancel. Each event takes effect once, and events with the same key take effect in order. A
-   * start does nothing if its id is in use. A signal or a cancellation does nothing unless an unfinished run has its
-   * id.
+   * to start, signal or cancel. Each event takes effect once, and events with the same key take effect in order. An
+   * action that a direct call would reject becomes a dead letter of the queue `quorate/actions/workflow/<name>`.
    *
    * @example
    * onboarding.on(events, ({ key, body }) => (body.type === 'user.signed_up' ? { start: key, input: body } : undefined));
@@ -159,21 +162,21 @@ export class Workflow<I = unknown, R = unknown, Tx = never, S = WorkflowSignals>
     decide: TriggerFunction<E, WorkflowTriggerAction<I, S>>,
     options: TriggerOptions = {},
   ): StreamConsumer {
-    const trigger = this.triggerOf(this.version, this as unknown as WorkflowRuns);
+    const trigger = this.triggerOf(this.version, this.#definition);
     return startTrigger(trigger, stream, decide as TriggerFunction<E, WorkflowTriggerAction>, options);
   }
 
   /**
-   * Creates the object through which a stream trigger starts, signals and cancels runs. New runs get `version`. Signals
-   * are sent with `runs.signal()`, which validates them.
+   * Creates the object through which a stream trigger starts, signals and cancels runs. New runs get `version`. `known`
+   * has the schemas of the signals.
    * @internal
    */
-  triggerOf(version: number, runs: WorkflowRuns): RunTrigger {
+  triggerOf(version: number, known: Definition | CheckedSchemas | undefined): RunTrigger {
     const { context, schema } = this.#definition;
     return new RunTrigger({
       store: this.store,
       schema,
-      signal: (id, name, value, own) => runs.signal(id, name, value, own),
+      sender: new SignalSender(this.store, known),
       newRun: async (id, input, own, origin) => {
         const copy = storableInput('the input', input);
         if (schema !== undefined) await validated(schema, storable('the input', copy), 'the input', 'workflow');

@@ -57,6 +57,7 @@ export type EngineErrorCode =
  * - `trimmed`: the events of a stream, or the chunks of a run's output, that the reader needs next are gone.
  * - `version-conflict`: the key of a stream no longer has the expected version.
  * - `group-stopped`: a consumer group cannot catch up, because a partition waits for an operator.
+ * - `seek-skips-events`: a seek would replay some partitions, and pass over unhandled events in others.
  * - `no-instances`: the service has no healthy instance.
  * - `circuit-open`: all instances of the service are failing, so requests are refused for a while.
  * - `call-cycle`: an actor call would wait for itself, or its chain of calls is too long.
@@ -100,6 +101,7 @@ export type EngineErrorReason =
   | 'trimmed'
   | 'version-conflict'
   | 'group-stopped'
+  | 'seek-skips-events'
   | 'no-instances'
   | 'circuit-open'
   | 'schema-mismatch'

@@ -1,18 +1,23 @@
 /** What the triggers of queues and workflows share. See docs/internals/workflows.md#triggers-and-event-waits. */
+import { rejects } from '@quorate/patterns/base';
+import type { Context } from '../../../runtime/context.ts';
+import type { Running } from '../../../runtime/declarations.ts';
 import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
-import { fingerprintOf } from '../../../runtime/fingerprint.ts';
 import { CALLER, onBehalfOf } from '../../../runtime/handlers/caller.ts';
-import { checkFunction, type Names } from '../../../runtime/validation/arguments.ts';
+import { boundary, checked, checkFunction, type Names } from '../../../runtime/validation/arguments.ts';
+import type { Companion } from '../../queue-jobs/companion-queues.ts';
 import type { StreamConsumer } from '../../stream/consuming/stream-consumer.ts';
 import type { StreamEvent } from '../../stream/events.ts';
 import type { StreamConsumeOptions } from '../../stream/options.ts';
 import type { StreamSource } from '../../stream/source.ts';
+import { Standby } from '../companions.ts';
+import { actionIdOf, type Cause, type StoredActions } from './stored-actions.ts';
 
 /** Options of `workflow.on()` and `queue.on()`. */
 export interface TriggerOptions extends StreamConsumeOptions {
   /** The name of the consumer group. Default: the name of the workflow or queue. */
   readonly group?: string | undefined;
-  /** Where a new trigger starts. It is required if the stream already has events. */
+  /** Where a new trigger starts. Default: the moment of the `on()` call. */
   readonly from?: StreamConsumeOptions['from'];
 }
 
@@ -47,21 +52,27 @@ export const TRIGGER_OPTIONS: Names<TriggerOptions> = {
   signal: true,
 };
 
-/** The stream event for which a trigger's function has returned an action, such as a job to add. */
-export interface Cause {
-  readonly stream: string;
-  readonly event: StreamEvent;
-  /** Returns the action's id. Every delivery of the event gives the action the same id. */
-  id(): string;
-}
+/** A batch applies its effects once they fill this fraction of the heap's budget for pending calls. */
+const EFFECTS_SHARE = 1 / 64;
+/** The approximate size of an effect without its payload. */
+const EFFECT_BYTES = 500;
+
+const TRIGGER = boundary<StreamConsumer>('consumer', { stop: rejects(), stopWhenCaughtUp: rejects() });
 
 /** The workflow or queue to which a trigger applies its actions. An `Effect` is a validated action, ready to store. */
 export interface TriggerTarget<Action, Effect> {
   readonly kind: 'workflow' | 'queue';
   readonly name: string;
+  readonly stored: StoredActions<Action>;
+  /** Serves the stored actions. */
+  readonly companion: Companion;
+  /** Called before the trigger joins its group. */
+  register?(stream: string, group: string): Promise<void>;
+  /** Returns the approximate size of an effect's payload, in bytes. */
+  sizeOf(effect: Effect): number;
   /** Validates an action, and converts it to an effect for `apply`. It stores nothing. */
   prepare(action: Action, cause: Cause): Promise<Effect>;
-  /** Stores the effects of consecutive events. Applying the same effects again must change nothing. */
+  /** Applies the effects of consecutive events, and stores the refused ones. A second call must change nothing. */
   apply(effects: readonly Effect[], signal: AbortSignal): Promise<void>;
 }
 
@@ -85,7 +96,8 @@ export function startTrigger<E, Action, Effect>(
   checkFunction('the function of a trigger', decide);
   const { kind, name } = target;
   const { group = name } = options;
-  const { hooks } = source.log.context;
+  const { context } = source.log;
+  const { hooks } = context;
   // The events of a batch can belong to different tenants, so the `Coordinator`'s `around` hook wraps each call of
   // `decide` separately.
   const decideOn = (event: StreamEvent<E>, attempt: number): ReturnType<typeof decide> => {
@@ -94,25 +106,69 @@ export function startTrigger<E, Action, Effect>(
     const work = { kind: 'stream', name: stream.name, id: event.id, group, attempt, context } as const;
     return hooks.around(work, () => decide(event));
   };
-  const prepare = async (event: StreamEvent, attempt: number, effects: Effect[]): Promise<void> => {
-    const result = (await decideOn(event as StreamEvent<E>, attempt)) ?? [];
-    const actions: readonly Action[] = Array.isArray(result) ? result : [result as Action];
-    for (const [index, action] of actions.entries()) {
-      if (typeof action !== 'object' || action === null)
-        throw invalid(`the function of a trigger must return objects or undefined, not ${shown(action)}`);
-      const id = (): string => fingerprintOf([stream.name, group, event.uniqueId ?? event.id, `${index}`]).slice(0, 32);
-      effects.push(await target.prepare(action, { stream: stream.name, event, id }));
-    }
+  const sizeMaxBytes = EFFECTS_SHARE * context.memory.calls.maxBytes;
+  const causeOf = (event: StreamEvent, index: number): Cause => {
+    const { key, partition, position, time } = event;
+    return {
+      event: { stream: stream.name, group, key, partition, position, time, index },
+      onBehalf: onBehalfOf(event),
+      id: () => actionIdOf(stream.name, group, event, index),
+    };
   };
-  return source.consume({
+  const consumer = source.consume({
     group,
     owner: { kind, name, role: 'trigger' },
     identity: [decide, kind, name],
     options,
+    beforeJoin: () => target.register?.(stream.name, group),
     async handle(events, { signal, attempt }) {
       const effects: Effect[] = [];
-      for (const event of events) await prepare(event, attempt, effects);
+      let sizeBytes = 0;
+      for (const event of events) {
+        const result = (await decideOn(event as StreamEvent<E>, attempt)) ?? [];
+        const actions: readonly Action[] = Array.isArray(result) ? result : [result as Action];
+        for (const [index, action] of actions.entries()) {
+          if (typeof action !== 'object' || action === null)
+            throw invalid(`the function of a trigger must return objects or undefined, not ${shown(action)}`);
+          effects.push(await target.prepare(action, causeOf(event, index)));
+          sizeBytes += EFFECT_BYTES + target.sizeOf(effects.at(-1)!);
+          if (sizeBytes < sizeMaxBytes) continue;
+          await target.apply(effects.splice(0), signal);
+          sizeBytes = 0;
+        }
+      }
       if (effects.length > 0) await target.apply(effects, signal);
     },
   });
+  return withStoredActions(context, consumer, target, options);
+}
+
+/** Returns a consumer that also serves the target's stored actions, for as long as `consumer` runs. */
+function withStoredActions<Action, Effect>(
+  context: Context<unknown>,
+  consumer: StreamConsumer & Running,
+  target: TriggerTarget<Action, Effect>,
+  options: TriggerOptions,
+): StreamConsumer {
+  if (consumer.stopping.aborted) return consumer;
+  const standby = new Standby(context, target.companion, options);
+  let catchingUp = 0;
+  const stopIfUnused = async (): Promise<void> => {
+    if (consumer.stopping.aborted && catchingUp === 0) await standby.stop();
+  };
+  consumer.stopping.addEventListener('abort', () => void stopIfUnused().catch(() => {}), { once: true });
+  const stop = async (): Promise<void> => void (await Promise.all([consumer.stop(), standby.stop()]));
+  const stopWhenCaughtUp = async (): Promise<void> => {
+    catchingUp++;
+    try {
+      await consumer.stopWhenCaughtUp();
+      // Try each stored action once more. Waiting for all could take forever, because other triggers may not run.
+      await target.stored.wakeAll();
+      await standby.stopWhenEmpty({});
+    } finally {
+      catchingUp--;
+      await stopIfUnused();
+    }
+  };
+  return checked({ stop, stopWhenCaughtUp, [Symbol.asyncDispose]: stop }, TRIGGER);
 }

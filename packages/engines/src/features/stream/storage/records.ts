@@ -59,6 +59,8 @@ export interface Group {
   readonly start: readonly number[];
   /** The group's permanent id, which is its first epoch. Missing until the epoch is first replaced. See `idOf`. */
   readonly id?: string | undefined;
+  /** The position of the first event after `start`. Missing if an earlier release has created or moved the group. */
+  readonly startPosition?: number | undefined;
   /** When the group got its `start`. Missing in format 1. */
   readonly sinceMs?: number | undefined;
   /**
@@ -68,6 +70,8 @@ export interface Group {
   readonly notBeforeMs?: number | undefined;
   readonly isPaused?: true | undefined;
   readonly owner?: StreamGroupOwner | undefined;
+  /** Set once a consumer of the application has joined the group. No trigger can take it over then. */
+  readonly hasConsumers?: true | undefined;
   /**
    * Only for a group that serves `wf.waitFor()`: the stream's head at the last `skip()`. Waiting runs may not have been
    * notified of events up to this position.

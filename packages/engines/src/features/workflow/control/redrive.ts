@@ -12,6 +12,7 @@ import type { WorkflowRedriveOptions } from '../options.ts';
 import { JOB_STATES, stateOf } from '../run-info.ts';
 import { isFinished, type Redrive, type RunData } from '../storage/format.ts';
 import { listStartsOf, nextEpochOf } from '../storage/generations.ts';
+import { unmarkRun } from '../storage/held-runs.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import { withLaterRun } from './redrive-order.ts';
 import { outlineOf, type Proposal, proposeRedrive, proposeResumption } from './redrive-plan.ts';
@@ -53,6 +54,7 @@ export async function proposalFor(
  */
 export async function applyProposal(store: RunStore, { job, choices, plan, isIdle }: Proposal): Promise<boolean> {
   const isApplied = await (choices === undefined ? store.redrive(job.id) : reopen(store, job, choices));
+  if (isApplied) await unmarkRun(store, job);
   if (isApplied && isIdle) {
     const message = `run ${(JSON.parse(job.data) as RunData).id} of workflow ${store.workflow} was redriven. ${plan.summary}`;
     store.context.warnings.emit('QUORATE_WORKFLOW', message);

@@ -8,15 +8,15 @@ import { checkName } from '../../../runtime/validation/arguments.ts';
 import { validated, validateSynchronously } from '../../queue-jobs/schema.ts';
 import { committedRun } from '../committed-starts.ts';
 import type { CheckedSchemas } from '../contract.ts';
+import { checkTags } from '../finding/terms.ts';
 import type { Definition, WorkflowSignalOptions } from '../options.ts';
-import { stateOf } from '../run-info.ts';
 import { schemaOf } from '../schemas.ts';
 import { checkRepeatedSignal } from '../storage/first-signals.ts';
-import { isFinished, jobIdOf, type Signal, storable, storableInput, storedLimits } from '../storage/format.ts';
+import { jobIdOf, type Signal, storable, storableInput, storedLimits } from '../storage/format.ts';
 import { isKeyed, withFingerprint } from '../storage/generations.ts';
 import type { PostResult } from '../storage/inbox-writer.ts';
 import type { RelayedSignal, RunStore } from '../storage/run-store.ts';
-import { committedTwinsOf } from '../storage/signal-relay.ts';
+import { committedTwinsOf, signalRefusal } from '../storage/signal-relay.ts';
 import { signalOrStart } from '../storage/start-with.ts';
 import { ANY_VERSION } from '../versions/any-version.ts';
 
@@ -58,13 +58,19 @@ export class SignalSender {
     const signal = this.message(name, value, options);
     const { schema, signals } = this.#schemas ?? {};
     if (signal.start !== undefined) checkName(id, 'id');
-    if (signals !== undefined) await this.validate(signal);
-    if (signal.start !== undefined && schema !== undefined)
-      await validated(schema, storable('startWith', signal.start.input), 'startWith', 'workflow');
+    if ((signals ?? (signal.start && schema)) !== undefined) await this.validateAll(signal);
     if (options.tx === undefined) return this.#send(id, signal, options);
     const { data, key } = this.#relayJob(id, signal, options);
     await this.#store.signalQueue.add(data, { tx: options.tx, key });
     return undefined;
+  }
+
+  /** Validates a signal's value and its `startWith`. */
+  async validateAll(signal: Signal): Promise<void> {
+    const { schema, signals } = this.#schemas ?? {};
+    if (signals !== undefined) await this.validate(signal);
+    if (signal.start !== undefined && schema !== undefined)
+      await validated(schema, storable('startWith', signal.start.input), 'startWith', 'workflow');
   }
 
   signalWithin(tx: unknown, id: string, name: string, value: unknown, options: Options): void {
@@ -84,6 +90,9 @@ export class SignalSender {
     comparesContent(options);
     if (typeof ifRunning !== 'boolean') throw invalid(`ifRunning must be true or false, not ${shown(ifRunning)}`);
     if (ifRunning && startWith !== undefined) throw invalid('set either ifRunning or startWith, not both');
+    const tags = checkTags(options.tags);
+    if (tags !== undefined && startWith === undefined)
+      throw invalid('tags are those of a new run, so they need startWith');
     // The value and `startWith` share a record of the inbox, so the size limit applies to both together.
     if (startWith !== undefined) storableInput('the value of a signal together with startWith', [value, startWith]);
     return withFingerprint({
@@ -94,7 +103,7 @@ export class SignalSender {
       atMs: Math.round(serverClock.now()),
       ...options[ADDRESS],
       ...(startWith !== undefined && {
-        start: { input: storableInput('startWith', startWith), context: hooks.capture() },
+        start: { input: storableInput('startWith', startWith), context: hooks.callerOf(options).context, tags },
       }),
     });
   }
@@ -127,10 +136,7 @@ export class SignalSender {
     const job = await committedRun(store, jobIdOf(store.workflow, id), this.#schemas?.schema);
     if (job !== undefined && mayBeFromSql) return this.deliver(id, signal, options, false);
     if (options.ifRunning) return false;
-    const run = `run ${id} of workflow ${store.workflow}`;
-    if (job === undefined) throw new EngineError('refused', `${run} does not exist`, { reason: 'not-found' });
-    const why = isFinished(job) ? `it is ${stateOf(job)}` : 'its function has ended';
-    throw new EngineError('refused', `${run} cannot receive a signal, because ${why}`, { reason: 'run-finished' });
+    throw signalRefusal(store.workflow, id, job);
   }
 
   async #write(id: string, signal: Signal): Promise<PostResult> {
@@ -170,7 +176,6 @@ export class SignalSender {
     checkRepeatedSignal(store.workflow, id, signal, first?.fingerprint);
     if (isStored || first !== undefined) return true;
     if (sent === 'ended') return false;
-    const text = `run ${id} of workflow ${store.workflow} cannot be sent more signals, which may use half of its entriesMax and sizeMaxBytes: raise these limits, or start a new run`;
-    throw new EngineError('refused', text, { reason: 'too-large' });
+    throw signalRefusal(store.workflow, id, 'full');
   }
 }

@@ -362,6 +362,7 @@ test('onFailed gets the error of a when, and hears once of a trigger that is ref
     await events.append([{ key: 'a', body: 1 }]);
     runs.work();
     await pass(1000);
+    await events.consume('runs', () => {}).stopWhenCaughtUp();
     runs.on(events, () => {});
     await pass(HOUR);
     expect(failures).toMatchObject([

@@ -1,154 +1,160 @@
 /**
- * Implements `workflow.on()`. A batch of events can be delivered again after a crash, so each action is idempotent. A
- * repeated start is recognised by the run's id, and a repeated signal or cancellation by an id derived from its event.
+ * Implements `workflow.on()`. It applies the actions of a batch in order, and stores those that are refused or have come
+ * before their run.
  */
 
 import { Batcher } from '@quorate/env/async';
+import { heapSizeOf } from '@quorate/patterns/resilience';
 import type { NewQueueJob } from '../../../ports/queue-store.ts';
 import { isTransient } from '../../../runtime/errors/classify.ts';
-import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
-import { onBehalfOf } from '../../../runtime/handlers/caller.ts';
-import { checkKnown } from '../../../runtime/validation/arguments.ts';
+import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { inRequests } from '../../queue/producer/job-trigger.ts';
-import type { Cause, TriggerTarget } from '../../queue/producer/triggers.ts';
-import { JOB_OPTIONS } from '../../queue-jobs/job-options.ts';
-import type { QueueSchema } from '../../queue-jobs/schema.ts';
-import { committedRun } from '../committed-starts.ts';
-import type { WorkflowSignalOptions, WorkflowStartOptions } from '../options.ts';
-import type { WorkflowSignalInput, WorkflowSignals } from '../schemas.ts';
-import { cancelMessage, jobIdOf, type Origin, type RunData } from '../storage/format.ts';
+import { type ActionTry, type Cause, isRefusal, StoredActions } from '../../queue/producer/stored-actions.ts';
+import type { TriggerTarget } from '../../queue/producer/triggers.ts';
+import type { Companion } from '../../queue-jobs/companion-queues.ts';
 import { BATCH } from '../storage/records.ts';
+import type { Start } from '../storage/run-starts.ts';
 import type { RunStore } from '../storage/run-store.ts';
-import { isAfterOrigin } from './origin.ts';
+import {
+  type MessageEffect,
+  RunActions,
+  type RunEffect,
+  type StartEffect,
+  startsRun,
+  type TriggeredRuns,
+  type WorkflowTriggerAction,
+} from './run-actions.ts';
+import { type HasPassed, TriggerProgress } from './trigger-progress.ts';
 
-type StartOptions = Omit<WorkflowStartOptions, 'tx' | 'whenUsed'>;
-
-/** An object type with one field, which is optional if `Default` is a valid `Value`. */
-type Field<Name extends string, Value, Default> = Default extends Value
-  ? { readonly [Key in Name]?: Value }
-  : { readonly [Key in Name]: Value };
-
-/**
- * The action that the callback of {@link Workflow.on} returns for an event: start, signal or cancel a run. The field
- * `start`, `signal` or `cancel` holds the id of that run. A start also takes the options of `start()`.
- */
-export type WorkflowTriggerAction<I = unknown, S = WorkflowSignals> =
-  | ({ readonly start: string } & Field<'input', I, undefined> & StartOptions)
-  | {
-      [Name in keyof S & string]: { readonly signal: string; readonly name: Name } & Field<
-        'value',
-        WorkflowSignalInput<S, Name>,
-        true
-      >;
-    }[keyof S & string]
-  | { readonly cancel: string };
-
-const { whenUsed: _whenUsed, ...START_OPTIONS } = JOB_OPTIONS.start;
-const FIELDS = {
-  start: { ...START_OPTIONS, input: true, tags: true, deadlineMs: true },
-  signal: { name: true, value: true },
-  cancel: {},
-} as const;
-
-/** What a trigger needs of its workflow. `newRun` and `signal` validate their arguments. */
-export interface TriggeredRuns {
-  readonly store: RunStore;
-  readonly schema: QueueSchema | undefined;
-  newRun(id: string, input: unknown, options: StartOptions, origin: Origin): Promise<NewQueueJob>;
-  signal(id: string, name: string, value: unknown, options: WorkflowSignalOptions<never, true>): Promise<unknown>;
+/** What the actions of one batch share. */
+interface Batch {
+  /** The job ids of the runs that have unfinished stored actions. Later actions must not overtake those. */
+  readonly blocked: Set<string>;
+  hasPassed?: Promise<HasPassed>;
 }
 
-type Effect = { readonly id: string; readonly key: string } & (
-  | { readonly job: NewQueueJob }
-  | { readonly job?: undefined; send(): Promise<void> }
-);
-
-export class RunTrigger implements TriggerTarget<WorkflowTriggerAction, Effect> {
+export class RunTrigger implements TriggerTarget<WorkflowTriggerAction, RunEffect> {
   readonly kind = 'workflow';
   readonly name: string;
-  readonly #runs: TriggeredRuns;
+  readonly stored: StoredActions<WorkflowTriggerAction>;
+  readonly companion: Companion;
+  readonly #store: RunStore;
+  readonly #actions: RunActions;
+  readonly #progress: TriggerProgress;
   /** Adds the jobs of new runs. It combines the runs from all partitions of the stream into shared requests. */
-  readonly #starts: Batcher<readonly NewQueueJob[], void>;
+  readonly #starts: Batcher<readonly NewQueueJob[], Start[]>;
 
   constructor(runs: TriggeredRuns) {
-    this.name = runs.store.workflow;
-    this.#runs = runs;
-    const send = async (lists: readonly (readonly NewQueueJob[])[]): Promise<undefined[]> => {
-      const distinct = Array.from(Map.groupBy(lists.flat(), ({ id }) => id).values(), ([first]) => first!);
-      for (const jobs of inRequests(distinct)) await runs.store.starts.add(jobs);
-      return lists.map(() => undefined);
-    };
+    const { store } = runs;
+    this.name = store.workflow;
+    this.#store = store;
+    this.#actions = new RunActions(runs);
+    this.#progress = new TriggerProgress(store);
+    this.stored = new StoredActions(store.context, store.queue);
+    this.companion = this.stored.companion((action) => this.#retry(action));
+    const send = (lists: readonly (readonly NewQueueJob[])[]): Promise<Start[][]> => addRuns(store, lists);
     this.#starts = new Batcher({ ...BATCH, concurrentMax: 4, isolates: (error) => !isTransient(error), send });
   }
 
-  async prepare(action: WorkflowTriggerAction, cause: Cause): Promise<Effect> {
-    const kind = (['start', 'signal', 'cancel'] as const).find((each) => each in action);
-    if (kind === undefined) throw invalid(`a trigger must return start, signal or cancel, not ${shown(action)}`);
-    const { [kind]: id, ...fields } = action as Record<string, unknown>;
-    checkKnown(`the ${kind} of a trigger`, fields, FIELDS[kind]);
-    if (typeof id !== 'string' || id === '') throw invalid(`${kind} must be the id of a run, not ${shown(id)}`);
-    const { key, position, time } = cause.event;
-    if ('start' in action) {
-      const origin = { atMs: time.getTime(), event: { stream: cause.stream, position } };
-      return {
-        id,
-        key,
-        job: await this.#runs.newRun(id, action.input, { ...action, ...onBehalfOf(cause.event) }, origin),
-      };
-    }
-    const send = async (): Promise<void> => {
-      const run = await this.#runAt(id, cause);
-      if (run === undefined) return;
-      if ('cancel' in action) return this.#cancel(run, cause);
-      const options = { dedupeKey: `event ${cause.id()}`, whenUsed: 'ignore', ifRunning: true } as const;
-      await this.#runs.signal(id, action.name, 'value' in action ? action.value : true, options);
-    };
-    return { id, key, send };
+  register(stream: string, group: string): Promise<void> {
+    return this.#progress.register(stream, group);
   }
 
-  async apply(effects: readonly Effect[], signal: AbortSignal): Promise<void> {
+  prepare(action: WorkflowTriggerAction, cause: Cause): Promise<RunEffect> {
+    return this.#actions.prepare(action, cause);
+  }
+
+  sizeOf(effect: RunEffect): number {
+    return effect.kind === 'start' ? effect.job.data.length : heapSizeOf(effect.action);
+  }
+
+  async apply(effects: readonly RunEffect[], signal: AbortSignal): Promise<void> {
+    // A start only wakes the actions that wait for its run, which is not worth a request while none is known.
+    const looksUp = this.stored.isInUse || effects.some(({ kind }) => kind !== 'start');
+    const pending = looksUp ? await this.stored.pending(effects.map(({ jobId }) => jobId)) : new Map<string, never>();
+    const batch: Batch = { blocked: new Set(pending.keys()) };
     for (const round of roundsOf(effects)) {
       signal.throwIfAborted();
-      const jobs = round.flatMap(({ job }) => job ?? []);
-      const length = jobs.reduce((sum, { data }) => sum + data.length, 0);
-      const writes = round.flatMap((effect) => (effect.job === undefined ? effect.send() : []));
-      if (jobs.length > 0) writes.push(this.#starts.add(jobs, length));
+      const writes = round.flatMap((effect) => (effect.kind === 'start' ? [] : this.#send(effect, batch)));
+      writes.push(this.#start(round.filter((effect) => effect.kind === 'start')));
       // Wait for all writes before throwing. Otherwise the retry of the batch could overtake one that is still in
       // flight.
       for (const result of await Promise.allSettled(writes)) if (result.status === 'rejected') throw result.reason;
     }
+    const starts = effects.filter((effect) => effect.kind === 'start' || startsRun(effect));
+    await this.stored.wake([...new Set(starts.map(({ jobId }) => jobId))].flatMap((id) => pending.get(id) ?? []));
   }
 
-  /**
-   * Returns the payload of the run that an event's signal or cancellation is for. Returns undefined if the run does not
-   * exist, or if a later event of the stream has started it, which can happen when a batch is delivered again.
-   */
-  async #runAt(id: string, { stream, event }: Cause): Promise<Omit<RunData, 'input'> | undefined> {
-    const { store, schema } = this.#runs;
-    const jobId = jobIdOf(this.name, id);
-    let payload = await store.payload(jobId);
-    if (payload === undefined && store.port.hasIntake) payload = (await committedRun(store, jobId, schema))?.data;
-    const run: RunData | undefined = payload && JSON.parse(payload);
-    if (run?.origin?.event?.stream !== stream || run.origin.event.position === event.position) return run;
-    return isAfterOrigin(run.origin, stream, event.position, event.time.getTime()) ? run : undefined;
+  async #start(effects: readonly StartEffect[]): Promise<void> {
+    if (effects.length === 0) return;
+    const jobs = effects.map(({ job }) => job);
+    const length = jobs.reduce((sum, { data }) => sum + data.length, 0);
+    for (const [at, start] of (await this.#starts.add(jobs, length)).entries())
+      if (!start.isNew) await this.#storeIfRefused(effects[at]!, this.#actions.checkStart(effects[at]!, start, false));
   }
 
-  async #cancel({ id, origin, redrive, restart }: Omit<RunData, 'input'>, cause: Cause): Promise<void> {
-    const { store } = this.#runs;
-    const { serverClock } = store.context;
-    const [jobId, actionId] = [jobIdOf(this.name, id), cause.id()];
-    // An event can be handled late or twice, so it must not cancel a run that began after the event.
-    const beganAtMs = origin?.atMs ?? (await store.call(() => store.port.get(store.queue, [jobId], 0)))[0]?.addedAtMs;
-    if (beganAtMs === undefined || cause.event.time.getTime() < beganAtMs) return;
-    if (redrive !== undefined)
-      for await (const message of store.items(jobId, 'inbox', restart?.inbox))
-        if (message.kind === 'cancel' && message.actionId === actionId) return;
-    await serverClock.refresh();
-    const message = { ...cancelMessage(this.name, id, Math.round(serverClock.now())), actionId };
-    // An earlier delivery of this event may have cancelled the run, and failed before notifying the run's parent.
-    // Passing `true` makes `cancel` notify the parent even if the run is already cancelled.
-    await store.send(() => store.cancel(jobId, message, true));
+  async #send(effect: MessageEffect, batch: Batch): Promise<void> {
+    const { action, cause, jobId } = effect;
+    let run = await this.#actions.runOf(effect);
+    const isEarly = run === undefined && !startsRun(effect);
+    let mustWait = batch.blocked.has(jobId) && (isEarly || run !== undefined);
+    if (isEarly && !mustWait) {
+      batch.hasPassed ??= this.#progress.load();
+      mustWait = !(await batch.hasPassed)(cause.event!);
+      // Another trigger may have started the run just before it passed the event.
+      if (!mustWait) run = await this.#actions.runOf(effect);
+    }
+    if (!mustWait) return this.#storeIfRefused(effect, this.#actions.send(effect, run), batch);
+    batch.blocked.add(jobId);
+    await this.stored.add(action, cause, jobId, isEarly);
   }
+
+  async #storeIfRefused({ action, cause, jobId }: RunEffect, applying: Promise<void>, batch?: Batch): Promise<void> {
+    try {
+      await applying;
+    } catch (error) {
+      if (!isRefusal(error)) throw error;
+      // The stored action is tried once more, and may succeed then.
+      batch?.blocked.add(jobId);
+      await this.stored.add(action, cause, jobId);
+    }
+  }
+
+  /** Tries a stored action. Returns false if it has to wait for other triggers. */
+  async #retry({ action, cause, isEarly, isRedriven }: ActionTry<WorkflowTriggerAction>): Promise<boolean> {
+    if (cause.event === undefined && !isRedriven) {
+      const { signal: id, name } = action as { readonly signal: string; readonly name: string };
+      const message = `run ${id} of workflow ${this.name} was replaced by the next run without receiving the signal ${name}`;
+      throw new EngineError('refused', message, { reason: 'run-finished' });
+    }
+    const effect = await this.#actions.prepare(action, cause);
+    if (effect.kind === 'start') {
+      const [start] = await this.#store.starts.add([effect.job]);
+      await this.#actions.checkStart(effect, start!, isRedriven);
+      return true;
+    }
+    let run = await this.#actions.runOf(effect);
+    if (run === undefined && isEarly && !isRedriven) {
+      if (!(await this.#progress.load())(cause.event!)) return false;
+      run = await this.#actions.runOf(effect);
+    }
+    await this.#actions.send(effect, run, { isEarly, isRedriven });
+    return true;
+  }
+}
+
+/** Adds the runs of several batches. A request must not have an id twice, so the repeats of an id follow in others. */
+async function addRuns(store: RunStore, lists: readonly (readonly NewQueueJob[])[]): Promise<Start[][]> {
+  const starts = new Map<NewQueueJob, Start>();
+  const parts: NewQueueJob[][] = [];
+  for (const twins of Map.groupBy(lists.flat(), ({ id }) => id).values())
+    for (const [at, job] of twins.entries()) {
+      parts[at] ??= [];
+      parts[at].push(job);
+    }
+  for (const jobs of parts.flatMap((part) => [...inRequests(part)]))
+    for (const [at, start] of (await store.starts.add(jobs)).entries()) starts.set(jobs[at]!, start);
+  return lists.map((jobs) => jobs.map((job) => starts.get(job)!));
 }
 
 /**
@@ -156,12 +162,12 @@ export class RunTrigger implements TriggerTarget<WorkflowTriggerAction, Effect> 
  * keep their order, so they go into different rounds. Consecutive starts may share a round, because one request adds
  * them in order.
  */
-function roundsOf(effects: readonly Effect[]): Effect[][] {
-  const rounds: Effect[][] = [];
+function roundsOf(effects: readonly RunEffect[]): RunEffect[][] {
+  const rounds: RunEffect[][] = [];
   const latest = new Map<string, { readonly round: number; readonly isStart: boolean }>();
   for (const effect of effects) {
-    const isStart = effect.job !== undefined;
-    const subjects = [`key ${effect.key}`, `run ${effect.id}`];
+    const isStart = effect.kind === 'start';
+    const subjects = [`key ${effect.cause.event!.key}`, `run ${effect.id}`];
     const firstRoundAfter = (subject: string): number => {
       const earlier = latest.get(subject);
       return earlier === undefined ? 0 : earlier.round + (isStart && earlier.isStart ? 0 : 1);

@@ -3,16 +3,16 @@
  * begin and receive them. That is called a handover.
  */
 import type { QueueOutcome } from '../../../ports/queue-store.ts';
-import { shown } from '../../../runtime/errors/engine-error.ts';
 import { FINAL_ERROR } from '../../queue/worker/hooks.ts';
 import { RUN_END, type WithRunEnd } from '../../queue/worker/job-stats.ts';
 import { type Outcome, type Parent, storedLimits } from '../storage/format.ts';
-import { hasReceivedStart, nextRunText, replacementOf } from '../storage/next-run.ts';
+import { markRun } from '../storage/held-runs.ts';
+import { hasReceivedStart, isPassedOnAmong, leaveBehind, nextRunText, replacementOf } from '../storage/next-run.ts';
 import { finishedOutcome, warnOfLeftovers } from './endings.ts';
 import type { FunctionHost } from './function/function-host.ts';
 import { checkedResult } from './function/outgoing-values.ts';
 import type { ClaimedRun, Journal } from './journal/journal.ts';
-import { endGeneration, restartOutcome } from './restart.ts';
+import { endGeneration, restartOutcome, signalsAt } from './restart.ts';
 
 type Run = ClaimedRun & { readonly journal: Journal };
 
@@ -40,6 +40,8 @@ export async function endRun(
   let next = await handoverOutcome(run, host, finished);
   const follows = next === undefined ? await journal.finish() : undefined;
   next ??= await handoverOutcome(run, host, finished);
+  if (hasFailed(finished) && waitingSignals(run, host).length > 0)
+    await journal.persist(() => markRun(run.store, run.jobId, data, 'held'));
   if (next === undefined) journal.messages.unread.report(definition.context, definition.name, id);
   if (data.parent !== undefined) await report(data.parent, finished.outcome);
   warnOfLeftovers(run, host);
@@ -58,22 +60,26 @@ function endOf({ definition, journal }: Run, { outcome }: Finished, startsNext: 
   return { [RUN_END]: { hasCompleted: outcome.kind === 'done', tookMs, startsNext } };
 }
 
-/**
- * Returns the inbox positions of the unreceived `startWith` signals that a new run with the same id must get. An empty
- * list means that no new run begins.
- */
-function signalsToPassOn({ data, journal: { messages } }: Run, host: FunctionHost, finished: Finished): number[] {
+const hasFailed = ({ outcome, isCancelled }: Finished): boolean => outcome.kind !== 'done' && !isCancelled;
+
+/** Returns the inbox positions of the unreceived signals that were sent with `startWith`. */
+function waitingSignals({ data, journal: { messages } }: Run, host: FunctionHost): number[] {
   if (messages.unread.count === 0 || data.parent !== undefined) return [];
-  const signalAt = (position: number) => messages.signals.get(position);
-  const left = host.kernel.unreadSignals.filter((position) => signalAt(position)?.start !== undefined);
-  const late = left.filter((position) => signalAt(position)!.isLate);
-  const unread = new Set(messages.unread.positions);
-  const received = [...messages.signals].filter(([position]) => !unread.has(position)).map(([, signal]) => signal);
-  // `late` has the signals that were sent after the function had ended. They always go to the next run. The other
-  // signals in `left` go there only if this run was not cancelled, and has received a `startWith` signal. Without the
-  // second condition, a function that never receives such signals would start new runs forever.
-  if (finished.isCancelled || messages.cancellation !== undefined || !hasReceivedStart(data, received)) return late;
-  return finished.outcome.kind === 'done' || late.length > 0 ? left : [];
+  return host.kernel.unreadSignals.filter((position) => messages.signals.get(position)?.start !== undefined);
+}
+
+/** Returns the inbox position of the signal that starts the next run, or undefined if no new run begins. */
+function startingSignal(run: Run, host: FunctionHost, finished: Finished): number | undefined {
+  const waiting = waitingSignals(run, host);
+  if (waiting.length === 0 || hasFailed(finished)) return undefined;
+  const { signals, unread, cancellation } = run.journal.messages;
+  const unreceived = new Set(unread.positions);
+  const received = [...signals].filter(([position]) => !unreceived.has(position)).map(([, signal]) => signal);
+  // A signal that was sent after the function had ended always starts a run. Another does so only if this run was not
+  // cancelled, and has received such a signal. Without the second condition, a function that never receives them would
+  // start new runs forever.
+  const continues = !finished.isCancelled && cancellation === undefined && hasReceivedStart(run.data, received);
+  return waiting.find((position) => continues || signals.get(position)!.isLate);
 }
 
 /**
@@ -81,24 +87,22 @@ function signalsToPassOn({ data, journal: { messages } }: Run, host: FunctionHos
  * no new run begins.
  */
 async function handoverOutcome(run: Run, host: FunctionHost, finished: Finished): Promise<QueueOutcome | undefined> {
-  const carried = new Set(signalsToPassOn(run, host, finished));
-  if (carried.size === 0) return undefined;
-  const { definition, data, journal, id } = run;
-  const { context, name, version } = definition;
+  const position = startingSignal(run, host, finished);
+  if (position === undefined) return undefined;
+  const { definition, data, journal, store } = run;
   const { signals, unread } = journal.messages;
-  const dropped = new Set(
-    [...unread.positions].filter((each) => !carried.has(each)).map((each) => signals.get(each)!.name),
+  const isPassedOn = isPassedOnAmong(signals.values());
+  const carried = new Set(
+    host.kernel.unreadSignals.filter((each) => signals.has(each) && isPassedOn(signals.get(each)!)),
   );
-  let owner: string | undefined;
-  const release = await endGeneration(run, host, carried, undefined, (ending) => {
-    owner = ending.first.start!.context;
-    return nextRunText(context, data, { ...ending, code: { version, limits: storedLimits(definition) } });
-  });
-  if (dropped.size > 0) {
-    const message = `run ${id} of workflow ${name} was replaced by the next run without receiving some signals, which are dropped (${Array.from(dropped, shown).slice(0, 5).join(', ')})`;
-    context.warnings.emit('QUORATE_WORKFLOW', message);
-  }
+  const others = [...unread.positions].filter((each) => !carried.has(each));
+  const [first, ...left] = await signalsAt(run, new Set([position, ...others]));
+  if (left.length > 0) await journal.persist(() => leaveBehind(store, data, left));
+  const code = { version: definition.version, limits: storedLimits(definition) };
+  const release = await endGeneration(run, host, carried, undefined, (ending) =>
+    nextRunText(definition.context, data, { ...ending, first: first!, code }),
+  );
   const ended = finishedOutcome(run, finished);
   const failure = FINAL_ERROR in ended && { [FINAL_ERROR]: ended[FINAL_ERROR] };
-  return { ...release, ...replacementOf(owner), ...failure, ...endOf(run, finished, true) };
+  return { ...release, ...replacementOf(first!.start!.context), ...failure, ...endOf(run, finished, true) };
 }

@@ -35,34 +35,25 @@ export async function restartOutcome(run: Run, host: FunctionHost, input: unknow
   // Collect the inbox positions of the unreceived signals, in the kernel's order of delivery. The kernel never sees a
   // signal that its schema has rejected, so those come from `messages.unread` and are last.
   const unread = new Set([...host.kernel.unreadSignals, ...messages.unread.positions]);
-  return endGeneration(
-    run,
-    host,
-    unread,
-    messages.cancellation,
-    ({ ended, relaysPending, events, first: _first, ...start }) => {
-      const restart: Restart = {
-        ...start,
-        epoch: nextEpochOf(data),
-        count: (data.restart?.count ?? 0) + 1,
-        ...remembered(context.values, data, ended, relaysPending),
-        events: events.remembered(),
-        hasReceivedStart: hasReceivedStart(data, ended) || undefined,
-      };
-      const { $input: _, redrive: _redrive, ...kept } = data as RunData & { readonly $input?: unknown };
-      const next: RunData = { ...kept, format: FORMAT, version, input, limits: storedLimits(definition), restart };
-      const text = checkSize('the input', JSON.stringify(context.values.pack(next, ['input'])), JOB_MAX_BYTES);
-      if (RESTART.isObserved) RESTART.begin({ engine: context.backend.name, name, id })();
-      return text;
-    },
-  );
+  return endGeneration(run, host, unread, messages.cancellation, ({ ended, relaysPending, events, ...start }) => {
+    const restart: Restart = {
+      ...start,
+      epoch: nextEpochOf(data),
+      count: (data.restart?.count ?? 0) + 1,
+      ...remembered(context.values, data, ended, relaysPending),
+      events: events.remembered(),
+      hasReceivedStart: hasReceivedStart(data, ended) || undefined,
+    };
+    const { $input: _, redrive: _redrive, ...kept } = data as RunData & { readonly $input?: unknown };
+    const next: RunData = { ...kept, format: FORMAT, version, input, limits: storedLimits(definition), restart };
+    const text = checkSize('the input', JSON.stringify(context.values.pack(next, ['input'])), JOB_MAX_BYTES);
+    if (RESTART.isObserved) RESTART.begin({ engine: context.backend.name, name, id })();
+    return text;
+  });
 }
 
-/**
- * The data from which the next generation's payload is built. The field `first` is the first signal that is copied to
- * that generation. If no signal is copied, `first` is undefined, although its type does not say so.
- */
-type Ending = Omit<Succession, 'code' | 'replacing'>;
+/** The data from which the next generation's payload is built. */
+type Ending = Omit<Succession, 'code' | 'first' | 'replacing'>;
 
 /**
  * Ends a generation of a run, and returns the `release` outcome that begins the next generation. Before that, it sends
@@ -107,7 +98,7 @@ export async function endGeneration(
   const relaysPending = await journal.persist(() => countRelays(store, jobId, data, ended));
   const journalFrom = await journal.checkpoint();
   const start = { id: restartId, journal: journalFrom, inbox: inboxFrom, carried: carriedDigests(copies) };
-  const text = payloadOf({ ...start, ended, relaysPending, events: journal.events, first: copies[0]! });
+  const text = payloadOf({ ...start, ended, relaysPending, events: journal.events });
   const signals = {
     count: Math.max(0, totals.count - carried.size),
     sizeBytes: Math.max(0, totals.sizeBytes - (messages.copies.get(restartId)?.sizeBytes ?? 0)),
@@ -120,7 +111,10 @@ export async function endGeneration(
  * Reads the signals at these positions from the stored inbox. The values in memory may have been transformed by their
  * schemas, and a copy needs the original.
  */
-async function signalsAt({ store, jobId, data, journal }: Run, positions: ReadonlySet<number>): Promise<Signal[]> {
+export async function signalsAt(
+  { store, jobId, data, journal }: Run,
+  positions: ReadonlySet<number>,
+): Promise<Signal[]> {
   if (positions.size === 0) return [];
   const found = new Map<number, Message>();
   await journal.persist(async () => {

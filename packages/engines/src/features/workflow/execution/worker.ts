@@ -10,6 +10,7 @@ import { callerOfJob } from '../../queue/job-view.ts';
 import { payloadDigestOf } from '../../queue/results.ts';
 import type { HeldJob } from '../../queue/worker/attempt.ts';
 import type { QueueWorker } from '../../queue/worker/worker.ts';
+import type { Companion } from '../../queue-jobs/companion-queues.ts';
 import { companionsOf, type StartRun } from '../companions.ts';
 import { Wakers } from '../events/wakers.ts';
 import { Backfills } from '../finding/backfill.ts';
@@ -33,6 +34,7 @@ export function startWorker(
   store: RunStore,
   options: WorkflowWorkOptions,
   start: StartRun,
+  actions: Companion,
 ): QueueWorker {
   const { context, name, version, functions } = definition;
   const declarationOf = (number: number): Declaration => ({
@@ -40,9 +42,10 @@ export function startWorker(
     identity: [functions.get(number)],
     advice: 'its workers need the same function object, so stop the first, or use another name or version',
   });
+  const companions = [actions, ...companionsOf(store, start)];
   const worker = context.declarations.start(
     declarationOf(version),
-    () => withCompanions(context, runWorker(definition, store, options, start), companionsOf(store, start), options),
+    () => withCompanions(context, runWorker(definition, store, options, start), companions, options),
     [...functions.keys()].filter((number) => number !== version).map(declarationOf),
   );
   return stopOnAbort(context, options.signal, worker);
@@ -102,7 +105,7 @@ function runWorker(
   };
 
   const receive = async (id: string, data: RelayedSignal | RelayedStart, caller: Caller): Promise<void> => {
-    if (!('start' in data)) return relay(store, id, data, () => newestCode(definition));
+    if (!('start' in data)) return relay(store, id, data, definition, () => newestCode(definition));
     await start(data.id, data.start.input, {
       whenUsed: data.whenUsed,
       [CALLER]: caller,

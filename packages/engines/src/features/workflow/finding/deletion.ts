@@ -4,6 +4,7 @@ import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { stateOf } from '../run-info.ts';
 import { isFinished, QUEUE_PREFIX } from '../storage/format.ts';
 import { listStartsOf } from '../storage/generations.ts';
+import { unmarkRun } from '../storage/held-runs.ts';
 import { Replies } from '../storage/replies.ts';
 import { type RunStore, RunStores } from '../storage/run-store.ts';
 import { groupsOf, runIdOf } from './queries.ts';
@@ -67,5 +68,6 @@ export async function deleteRuns(store: RunStore, jobs: readonly StoredQueueJob[
       return left.size;
     });
   }
+  if (changed === 0) await Promise.all(jobs.map((job) => unmarkRun(store, job)));
   return jobs.length - changed;
 }

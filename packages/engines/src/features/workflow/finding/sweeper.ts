@@ -1,11 +1,13 @@
 /**
- * Deletes the expired runs of a workflow if some of its runs are children, which a parent run has started. The store's
- * own retention considers only a run's age. That is unsafe for a child, because a redrive of the parent continues the
- * child. So this sweeper keeps a child while its parent may need it.
+ * Deletes the expired runs of a workflow if some of its runs are children or have failed. The store's own retention
+ * considers only a run's age. This sweeper keeps a child while a redrive of its parent may need it, and a failed run
+ * while signals with `startWith` wait for it.
  */
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
+import { readEach } from '../../../runtime/async/read-each.ts';
 import type { Sweeper } from '../../queue/options.ts';
-import { jobIdOf, type RunData } from '../storage/format.ts';
+import { fieldsIn, jobIdOf, type RunData } from '../storage/format.ts';
+import { markRun, unmarkRun } from '../storage/held-runs.ts';
 import { type RunStore, RunStores } from '../storage/run-store.ts';
 import { queryOf } from './filter.ts';
 import { withValues } from './large-jobs.ts';
@@ -24,8 +26,8 @@ export class RunSweeper implements Sweeper {
   isActive = true;
   readonly #store: RunStore;
   #nextAt: number = Number.NEGATIVE_INFINITY;
-  /** When a pass last found that no run of this workflow is a child. */
-  #childlessAt: number = Number.NEGATIVE_INFINITY;
+  /** When a pass last found that no run of this workflow is a child or has failed. */
+  #unneededAt: number = Number.NEGATIVE_INFINITY;
   #pass: AsyncGenerator<void> | undefined;
 
   constructor(store: RunStore) {
@@ -38,10 +40,10 @@ export class RunSweeper implements Sweeper {
 
   async sweep(keepMs: number): Promise<void> {
     const { clock } = this.#store.context.env;
-    // While the sweeper is inactive, the store deletes runs by age, and could delete a child that its parent still
-    // needs. No run was a child at `#childlessAt`, so none is old enough before `#childlessAt + keepMs`. The sweeper
-    // becomes active again halfway to that time, as a safety margin.
-    this.isActive = clock.monotonic() >= this.#childlessAt + keepMs / 2;
+    // While the sweeper is inactive, the store deletes runs by age, and could delete one that must be kept. There
+    // was no such run at `#unneededAt`, so none is old enough before `#unneededAt + keepMs`. The sweeper becomes active
+    // again halfway to that time, as a safety margin.
+    this.isActive = clock.monotonic() >= this.#unneededAt + keepMs / 2;
     if (clock.monotonic() < this.dueAt) return;
     try {
       this.#pass ??= this.#deleteOld(keepMs);
@@ -61,8 +63,9 @@ export class RunSweeper implements Sweeper {
     const store = this.#store;
     const { context, port, queue } = store;
     const startedAt = context.env.clock.monotonic();
-    if ((await store.request(() => port.search(queue, { prefix: PARENT_PREFIX }, 1))).length === 0) {
-      this.#childlessAt = startedAt;
+    const hasChild = (await store.request(() => port.search(queue, { prefix: PARENT_PREFIX }, 1))).length > 0;
+    if (!hasChild && (await store.request(() => port.countPhase(queue, 'failed', 1))) === 0) {
+      this.#unneededAt = startedAt;
       this.isActive = false;
       return;
     }
@@ -72,9 +75,16 @@ export class RunSweeper implements Sweeper {
       for await (const group of groupsOf(store, queryOf({ state, until: new Date(untilMs) }))) {
         const old = group.filter(({ finishedAtMs }) => finishedAtMs! <= untilMs);
         const needed = await neededChildren(store, old);
-        const ids = old.filter((job) => !needed.has(job)).map(({ id }) => id);
+        let expired = old.filter((job) => !needed.has(job));
+        const expire = async (job: StoredQueueJob) =>
+          (await markRun(store, job.id, fieldsIn(job.data), 'expired')) ? job : undefined;
+        if (state === 'failed') expired = await readEach(expired, expire);
+        const ids = expired.map(({ id }) => id);
         const jobState = state === 'completed' ? state : 'cancelled';
-        if (ids.length > 0) await store.request(() => port.delete(queue, ids, jobState));
+        // The condition spares a run that has replaced an expired one meanwhile, and has already ended.
+        const condition = { states: [jobState], addedUntilMs: untilMs, finishedUntilMs: untilMs } as const;
+        if (ids.length > 0) await store.request(() => port.delete(queue, ids, jobState, condition));
+        await readEach(expired, (job) => unmarkRun(store, job));
         yield;
       }
     const now = context.env.clock.monotonic();

@@ -64,6 +64,9 @@ export interface SignalStart {
   readonly input: unknown;
   /** The application's context of the call that sent the signal, as `hooks.capture()` returns it. */
   readonly context?: string | undefined;
+  readonly tags?: readonly string[] | undefined;
+  /** Set if a trigger has sent the signal. */
+  readonly origin?: Origin | undefined;
 }
 export type CallEntry = WorkflowCallEntry<ErrorDetails>;
 export type Message = (
@@ -285,6 +288,8 @@ export interface Origin {
   readonly atMs: number;
   /** The event that has triggered the run, if any. */
   readonly event?: { readonly stream: string; readonly position: number } | undefined;
+  /** Which of the event's actions has started the run. It orders the run among the other actions of that trigger. */
+  readonly action?: { readonly group: string; readonly index: number } | undefined;
 }
 
 /**
@@ -319,6 +324,8 @@ export interface RunData {
   /** Set for a child run: its parent, and the parent's `wf.child()` call that started it. */
   readonly parent?: Parent | undefined;
   readonly origin?: Origin | undefined;
+  /** The origin of the first triggered run with this id, if `startWith` has replaced that run. */
+  readonly firstOrigin?: Origin | undefined;
   /** The run is cancelled if it has not finished by `atMs`. `ms` is the `deadlineMs` that the run was started with. */
   readonly deadline?: { readonly atMs: number; readonly ms: number } | undefined;
   /**

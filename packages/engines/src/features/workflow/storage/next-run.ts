@@ -5,11 +5,14 @@
  */
 import type { QueueClaim } from '../../../ports/queue-store.ts';
 import type { Context } from '../../../runtime/context.ts';
+import { fingerprintOf } from '../../../runtime/fingerprint.ts';
+import { CALLER, NO_CALLER } from '../../../runtime/handlers/caller.ts';
 import { checkSize } from '../../../runtime/values/size.ts';
+import { StoredActions } from '../../queue/producer/stored-actions.ts';
 import { VALUE_MAX_BYTES as JOB_MAX_BYTES } from '../../queue-jobs/new-jobs.ts';
 import type { EventMarks } from '../events/marks.ts';
-import { FORMAT, NO_PROGRESS, type Restart, type RunData, type Signal } from './format.ts';
-import { nextEpochOf, remembered } from './generations.ts';
+import { FORMAT, jobIdOf, messageKey, NO_PROGRESS, type Restart, type RunData, type Signal } from './format.ts';
+import { generationOf, nextEpochOf, remembered } from './generations.ts';
 import type { RunStore } from './run-store.ts';
 
 const RELAYS_MAX = 100_000;
@@ -17,8 +20,32 @@ const RELAYS_MAX = 100_000;
 /** The workflow version and the limits that a new run is started with. */
 export type RunCode = Pick<RunData, 'version' | 'limits'>;
 
+/** Whether a run has received a signal that was sent with `startWith`, or that an earlier run has passed on to it. */
 export const hasReceivedStart = ({ restart }: Pick<RunData, 'restart'>, received: readonly Signal[]): boolean =>
-  restart?.hasReceivedStart === true || received.some(({ start }) => start !== undefined);
+  restart?.hasReceivedStart === true ||
+  received.some(({ start, carriedBy }) => start !== undefined || (carriedBy !== undefined && restart?.count === 0));
+
+/**
+ * Returns a test for the unreceived signals that the next run gets: those whose name was sent with `startWith`.
+ *
+ * @param signals All signals of the run that ends.
+ */
+export function isPassedOnAmong(signals: Iterable<Signal>): (signal: Signal) => boolean {
+  const names = new Set(Iterator.from(signals).flatMap(({ name, start }) => (start === undefined ? [] : [name])));
+  // An operator's signal for one particular `receive` call cannot be received by another run.
+  return ({ name, wait }) => names.has(name) && wait === undefined;
+}
+
+/** Keeps the unreceived signals that the next run does not get, as dead letters. It can be repeated. */
+export async function leaveBehind(store: RunStore, run: RunData, signals: readonly Signal[]): Promise<void> {
+  const stored = new StoredActions(store.context, store.queue);
+  const jobId = jobIdOf(store.workflow, run.id);
+  for (const signal of signals) {
+    const id = (): string => fingerprintOf([jobId, generationOf(run), messageKey(signal)]).slice(0, 32);
+    const action = { signal: run.id, name: signal.name, value: signal.value };
+    await stored.add(action, { event: undefined, onBehalf: { [CALLER]: NO_CALLER }, id }, jobId);
+  }
+}
 
 /**
  * Counts the run's unfinished jobs in the signal queue, which holds the signals sent in transactions. Returns 0 if the
@@ -65,13 +92,16 @@ export interface Succession extends Pick<Restart, 'id' | 'journal' | 'inbox' | '
  * already indexed the job by them.
  */
 export function nextRunText(
-  { values, serverClock }: Context<unknown>,
+  { values, serverClock, warnings }: Context<unknown>,
   before: RunData,
   succession: Succession,
 ): string {
   const { id, journal, inbox, carried, code, first, ended, relaysPending, events, replacing } = succession;
-  const atMs = Math.min(first.atMs, Math.floor(serverClock.now()));
-  const { input } = first.start!;
+  const { input, tags = [], origin = { atMs: Math.min(first.atMs, Math.floor(serverClock.now())) } } = first.start!;
+  if (tags.some((tag) => !before.tags?.includes(tag))) {
+    const message = `run ${before.id} replaces an earlier run, so it keeps that run's tags instead of those that were sent with startWith`;
+    warnings.once('QUORATE_WORKFLOW', message, { key: 'tags of startWith' });
+  }
   const own = remembered(values, values.pack({ input }, ['input']), [], 0);
   const {
     inputFingerprint: _plain,
@@ -88,7 +118,8 @@ export function nextRunText(
     token: before.token ?? id,
     isOrdered: before.isOrdered,
     tags: before.tags,
-    origin: { atMs },
+    origin,
+    firstOrigin: before.firstOrigin ?? (before.origin?.event && before.origin),
     replacing,
     restart: {
       id,
@@ -99,7 +130,7 @@ export function nextRunText(
       carried,
       ...own,
       ...keys,
-      events: events.remembered(atMs),
+      events: events.remembered(origin.atMs),
     },
   };
   return checkSize('the input', JSON.stringify(values.pack(data, ['input'])), JOB_MAX_BYTES);

@@ -3,10 +3,12 @@
  * such a signal is first a job of the workflow's signal queue, with the run's job id as its key. The SQL
  * functions use the same queue and key, also to start a run, so that a signal cannot overtake the start.
  */
-import { EngineError, shown } from '../../../runtime/errors/engine-error.ts';
+import type { StoredQueueJob } from '../../../ports/queue-store.ts';
+import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { WhenUsedOptions } from '../../../runtime/identity.ts';
+import { stateOf } from '../run-info.ts';
 import { checkRepeatedSignal } from './first-signals.ts';
-import { jobIdOf, type RunLimits, type Signal, STORE_LIMITS } from './format.ts';
+import { isFinished, jobIdOf, type RunLimits, type Signal, STORE_LIMITS } from './format.ts';
 import { isKeyed, withFingerprint } from './generations.ts';
 import type { Behind } from './inbox-writer.ts';
 import type { RelayedSignal, RunStore } from './run-store.ts';
@@ -39,6 +41,7 @@ export async function relay(
   store: RunStore,
   relayId: string,
   data: RelayedSignal,
+  limits: RunLimits,
   code: StartingSignal['code'],
 ): Promise<void> {
   const { id, message, whenUsed, ifRunning } = data;
@@ -46,19 +49,31 @@ export async function relay(
   const addedAtMs = await store.relayAddedAtMs(relayId);
   if (addedAtMs === undefined) return;
   const signal = relayed(message, addedAtMs);
-  let result = await store.signal(jobId, signal, STORE_LIMITS);
+  let result = await store.signal(jobId, signal, limits);
   if (result === 'ended' && signal.start !== undefined)
-    result = await signalOrStart(store, { id, signal, limits: STORE_LIMITS, code, job: () => store.job(jobId) });
+    result = await signalOrStart(store, { id, signal, limits, code, job: () => store.job(jobId) });
   const isStored = result === 'stored' || result === 'stuck';
   const compares = isKeyed(signal) && whenUsed !== 'ignore';
   const first = compares || !isStored ? await store.firstSignals.find(jobId, signal) : undefined;
   if (compares) checkRepeatedSignal(store.workflow, id, signal, first?.fingerprint());
   if (isStored || first !== undefined || (ifRunning && result === 'ended')) return;
-  const isListed =
-    result === 'ended' && (await store.signal(jobId, signal, STORE_LIMITS, { isLate: true })) !== 'ended';
-  const why = result === 'full' ? 'is at its limit of signals' : isListed ? 'has ended' : 'does not exist';
-  const text = `run ${id} of workflow ${store.workflow} ${why}, so it cannot receive the signal ${shown(message.name)}`;
-  throw new EngineError('refused', text);
+  throw signalRefusal(store.workflow, id, result === 'full' ? result : await store.job(jobId));
+}
+
+/**
+ * Returns the error for a signal that a run cannot receive.
+ *
+ * @param run `full` if the run is at its limit of signals. Otherwise its job, if it has one.
+ */
+export function signalRefusal(workflow: string, id: string, run: StoredQueueJob | 'full' | undefined): EngineError {
+  const subject = `run ${id} of workflow ${workflow}`;
+  if (run === undefined) return new EngineError('refused', `${subject} does not exist`, { reason: 'not-found' });
+  if (run === 'full') {
+    const text = `${subject} cannot be sent more signals, which may use half of its entriesMax and sizeMaxBytes: raise these limits, or start a new run`;
+    return new EngineError('refused', text, { reason: 'too-large' });
+  }
+  const why = isFinished(run) ? `it is ${stateOf(run)}` : 'its function has ended';
+  return new EngineError('refused', `${subject} cannot receive a signal, because ${why}`, { reason: 'run-finished' });
 }
 
 /**
@@ -86,7 +101,7 @@ export async function relayCommitted(
       })
       .filter(({ atMs }) => atMs <= untilMs);
     if (signals.length === 0 && jobs.length > 0) return;
-    await Promise.all(signals.filter((each) => !isKnown(each)).map((each) => store.signal(jobId, each, STORE_LIMITS)));
+    await Promise.all(signals.filter((each) => !isKnown(each)).map((each) => store.signal(jobId, each, limits)));
   }
 }
 

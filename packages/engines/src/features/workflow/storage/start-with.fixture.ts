@@ -85,19 +85,19 @@ export async function sendWithCrashes(seed: bigint): Promise<Record<'runs' | 'fa
   const listed = await world.settle(
     server.call(async (env) => {
       const runs = new Coordinator<never>(backend, env).admin.workflow('digests');
-      while (sendersDone < 2 || world.nowMs < 2 * FAULTS_UNTIL_MS) await sleep(env, 1000);
-      await runs.result('user').catch(() => {});
+      // An operator gives up each failed run, while signals keep arriving.
+      const giveUp = async (): Promise<boolean> => (await runs.get('user'))?.state === 'failed' && runs.cancel('user');
+      while (sendersDone < 2 || world.nowMs < 2 * FAULTS_UNTIL_MS) await sleep(env, 300).then(giveUp);
+      do await runs.result('user').catch(() => {});
+      while (await giveUp());
       const { state, signals } = (await runs.get('user'))!;
-      // Only a failed run keeps signals, until the next signal arrives.
-      expect(state === 'failed' || (state === 'completed' && signals.length === 0), `seed ${seed}: ${state}`).toBe(
-        true,
-      );
-      return signals.map(({ value }) => value as string);
+      expect(['failed', 'completed'], `seed ${seed}`).toContain(state);
+      return signals;
     }),
     300_000,
   );
   const received = [...taken.values()].flatMap((histories) => [...histories].flatMap((each) => each.split(' ')));
-  expect([...received, ...listed].sort(), `seed ${seed}`).toEqual(sent.sort());
+  expect({ received: received.toSorted(), listed }, `seed ${seed}`).toEqual({ received: sent.sort(), listed: [] });
   for (const name of ['x', 'y']) {
     const numbers = received.filter((item) => item.startsWith(name)).map((item) => Number(item.slice(1)));
     expect(numbers, `seed ${seed}: the order of sender ${name}`).toEqual(numbers.toSorted((a, b) => a - b));

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { Coordinator } from '../../../coordinator.ts';
 import type { Work } from '../../../runtime/handlers/work.ts';
 import type { QueueSchema } from '../../queue-jobs/schema.ts';
-import { simulated } from '../workflow.fixture.ts';
+import { DAY, simulated } from '../workflow.fixture.ts';
 import { sendWithCrashes } from './start-with.fixture.ts';
 
 test('no signal with startWith is lost or taken twice while senders and workers crash', async () => {
@@ -13,7 +13,7 @@ test('no signal with startWith is lost or taken twice while senders and workers 
   expect(Object.entries(totals).filter(([, count]) => count === 0)).toEqual([]);
 });
 
-test('a signal that arrives during the compensations starts the next run, for its own sender', () =>
+test('a signal that arrives during the compensations waits for the next run, for its own sender', () =>
   simulated(async ({ backend, env, pass }) => {
     let tenant = 'acme';
     const [steps, failed]: [unknown[], unknown[]] = [[], []];
@@ -38,6 +38,8 @@ test('a signal that arrives during the compensations starts the next run, for it
     await expect(jobs.signal('j', 'item', 'plain')).rejects.toMatchObject({ reason: 'run-finished' });
     tenant = 'globex';
     await jobs.signal('j', 'item', 'good', { startWith: 'second' });
+    await expect(jobs.result('j')).rejects.toMatchObject({ reason: 'run-failed' });
+    await jobs.cancel('j');
     expect(await jobs.result('j')).toEqual(['second', 'good']);
     tenant = 'initech';
     await jobs.signal('j', 'item', 'good', { startWith: 'third' });
@@ -46,7 +48,7 @@ test('a signal that arrives during the compensations starts the next run, for it
     expect(failed).toEqual([{ tenant: 'acme' }]);
   }));
 
-test('a cancelled run passes no signals on, and the next run is not cancelled', () =>
+test('a cancelled run starts no next run, and the next run is not cancelled', () =>
   simulated(async ({ shared, pass }) => {
     const digests = shared.workflow('digests', async (wf) => {
       const item = await wf.receive('item');
@@ -61,6 +63,53 @@ test('a cancelled run passes no signals on, and the next run is not cancelled', 
     expect(await digests.get('d')).toMatchObject({ state: 'cancelled', signals: [{ value: 'b' }] });
     await digests.signal('d', 'item', 'c', { startWith: null });
     expect(await digests.result('d')).toBe('c');
+  }));
+
+test.each(['a worker', 'a sender'])('when %s begins the next run, no unreceived signal vanishes', (who) =>
+  simulated(async ({ shared, pass }) => {
+    const received: unknown[] = [];
+    const notices = shared.workflow('notices', async (wf) => {
+      const item = await wf.receive('item');
+      await wf.step('send', () => void received.push(item));
+      await wf.sleep('pause', 60_000);
+    });
+    notices.work();
+    await notices.signal('ann', 'item', 1, { startWith: null });
+    await notices.signal('ann', 'item', 2);
+    await notices.signal('ann', 'other', 'left');
+    if (who === 'a sender') await pass(100_000);
+    await notices.signal('ann', 'item', 3, { startWith: null });
+    await pass(who === 'a sender' ? 90_000 : 150_000);
+    const actions = shared.queue('quorate/actions/workflow/notices');
+    expect({ received, dead: (await actions.list('dead')).jobs }).toMatchObject({
+      received: [1, 2, 3],
+      dead: [{ data: { action: { signal: 'ann', name: 'other', value: 'left' } }, errorDetails: { code: 'refused' } }],
+    });
+    await actions.redriveAll();
+    await pass(5000);
+    expect((await notices.get('ann'))!.signals).toMatchObject([{ value: 'left' }]);
+  }),
+);
+
+test('a failed run outlasts its retention, and is a problem, while signals wait for it', () =>
+  simulated(async ({ shared, backend, pass }) => {
+    const runs = shared.workflow('runs', async (wf) => Promise.reject(new Error(await wf.receive<string>('item'))));
+    runs.work({ keepMs: DAY });
+    for (const id of ['alone', 'early', 'early', 'late'])
+      await runs.signal(id, 'item', 'broken', { startWith: null, dedupeKey: id });
+    await runs.signal('early', 'item', 'next', { startWith: null });
+    await pass(0.9 * DAY);
+    await runs.signal('late', 'item', 'next', { startWith: null });
+    await runs.signal('alone', 'item', 'broken', { startWith: null, dedupeKey: 'alone' });
+    await pass(2 * DAY);
+    expect((await runs.find()).runs.map(({ id }) => id).sort()).toEqual(['early', 'late']);
+    expect(await shared.admin.problems()).toContainEqual(
+      expect.objectContaining({ kind: 'stuck', count: 2, error: 'broken' }),
+    );
+    await Promise.all([runs.delete('early'), runs.cancel('late')]);
+    await pass(2 * DAY);
+    const marks = await backend.records.list('workflow-held/');
+    expect({ runs: (await runs.find()).runs, marks }).toEqual({ runs: [], marks: [] });
   }));
 
 test('the records and the signals of replaced runs do not count towards the limits', () =>

@@ -8,25 +8,29 @@ import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { CALLER } from '../../../runtime/handlers/caller.ts';
 import { randomId } from '../../../runtime/random-id.ts';
 import { EventMarks } from '../events/marks.ts';
+import { stateOf } from '../run-info.ts';
+import { ANY_VERSION } from '../versions/any-version.ts';
 import {
   type Entry,
+  fieldsIn,
   isFinished,
   isNote,
   jobIdOf,
   type Message,
   messageKey,
   type Note,
+  type Origin,
   REQUESTED_AT,
   type RunData,
-  type RunFailure,
   type RunLimits,
   runJob,
   type Signal,
   STORE_LIMITS,
 } from './format.ts';
-import { carriedDigests, isObsolete, listStartsOf, wasReceived } from './generations.ts';
+import { carriedDigests, isKeyed, isObsolete, listStartsOf, wasReceived } from './generations.ts';
+import { isMarked, markRun, unmarkRun } from './held-runs.ts';
 import type { PostResult } from './inbox-writer.ts';
-import { copyFor, countRelays, hasReceivedStart, nextRunText, type RunCode } from './next-run.ts';
+import { copyFor, countRelays, isPassedOnAmong, leaveBehind, nextRunText, type RunCode } from './next-run.ts';
 import { itemsIn } from './records.ts';
 import type { RunStore } from './run-store.ts';
 
@@ -50,8 +54,8 @@ export interface StartingSignal {
 }
 
 /**
- * Delivers a signal that the inbox has refused as `ended`, by starting a run or replacing the finished one. Returns
- * `ended` only if the id belongs to a child run, which is never replaced.
+ * Delivers a signal that the inbox has refused as `ended`, by starting a run or replacing the finished one. Behind a
+ * failed run, the signal waits instead. Returns `ended` only if the id belongs to a child run, which is never replaced.
  */
 export async function signalOrStart(store: RunStore, sending: StartingSignal): Promise<PostResult> {
   const { id, signal, limits } = sending;
@@ -72,19 +76,60 @@ export async function signalOrStart(store: RunStore, sending: StartingSignal): P
       if (job === undefined || late === 'ended') continue;
       if (!isFinished(job)) return late;
     }
-    if (await replace(store, job, sending)) return 'stored';
+    const held = stateOf(job) === 'failed' ? await waitBehind(store, job, sending) : 'expired';
+    if (held === 'expired' && (await replace(store, job, signal, sending.code))) return 'stored';
+    if (held === 'stored' || held === 'full') return held;
   }
 }
 
+/**
+ * Stores a signal in the inbox of a failed run. Returns `expired` instead if retention is deleting that run, and
+ * `changed` if the caller must look at the run again.
+ */
+async function waitBehind(
+  store: RunStore,
+  job: StoredQueueJob,
+  sending: StartingSignal,
+): Promise<'stored' | 'full' | 'expired' | 'changed'> {
+  const { signal, limits } = sending;
+  const data = JSON.parse(job.data) as RunData;
+  const isRepeat = isKeyed(signal) && (await store.firstSignals.find(job.id, signal)) !== undefined;
+  if (isRepeat && !(await readSignals(store, job, data)).unread.some(({ start }) => start !== undefined))
+    return 'stored';
+  if (!(await markRun(store, job.id, data, 'held'))) return 'expired';
+  const posted = isRepeat || (await store.signal(job.id, { ...signal, isLate: true }, limits, { isLate: true }));
+  if (posted === 'full') return posted;
+  const now = await sending.job();
+  if (now?.data === job.data && posted !== 'ended') return 'stored';
+  await unmarkRun(store, job);
+  // An unfinished run reads its whole inbox before it ends, and then passes the signal on.
+  return now !== undefined && !isFinished(now) && posted !== 'ended' ? 'stored' : 'changed';
+}
+
+/**
+ * Replaces a failed run with the next run, if signals with `startWith` are waiting for it. Returns whether it has.
+ *
+ * @param origin The origin of the next run. Default: that of the first waiting signal.
+ */
+export async function giveUpFailedRun(store: RunStore, jobId: string, origin?: Origin): Promise<boolean> {
+  const job = await store.job(jobId);
+  if (job === undefined || stateOf(job) !== 'failed' || !store.isSeen(job) || !(await isMarked(store, job)))
+    return false;
+  return (
+    fieldsIn(job.data).parent === undefined && replace(store, job, undefined, () => ({ version: ANY_VERSION }), origin)
+  );
+}
+
 async function start(store: RunStore, { id, signal, code }: StartingSignal): Promise<boolean> {
-  const { input, context } = signal.start!;
+  const { input, context, tags, origin } = signal.start!;
   const options = {
+    tags,
     delayMs: HELD_MS,
     [CALLER]: { context },
     [REQUESTED_AT]: signal.isTransactional ? signal.atMs : undefined,
   };
   const [started] = await store.starts.add([
-    runJob(store.context, store.workflow, { id, ...(await code()), input }, options),
+    runJob(store.context, store.workflow, { id, ...(await code()), input, origin }, options),
   ]);
   return started!.isNew;
 }
@@ -93,31 +138,42 @@ async function start(store: RunStore, { id, signal, code }: StartingSignal): Pro
  * Replaces a finished run with a new run that receives `signal`. Returns true if it has done so, or if `signal` is a
  * repeat and needs no new run.
  *
+ * Without `signal`, the new run is for the signals that are waiting in the inbox.
+ *
  * Returns false if the run has changed meanwhile, for example because another sender has replaced it. This call may
  * already have posted signals to the inbox for the new run. Readers of the inbox ignore them in that case.
  */
-async function replace(store: RunStore, job: StoredQueueJob, { signal, code }: StartingSignal): Promise<boolean> {
+async function replace(
+  store: RunStore,
+  job: StoredQueueJob,
+  signal: Signal | undefined,
+  code: StartingSignal['code'],
+  origin?: Origin,
+): Promise<boolean> {
   const data = JSON.parse(job.data) as RunData;
   const { journal, inbox, received, unread, events } = await readSignals(store, job, data);
   if ((await store.payload(job.id)) !== job.data) return false;
-  const hasFailed =
-    job.state === 'cancelled' && (JSON.parse(job.result ?? '{}') as Partial<RunFailure>).state === 'failed';
-  const isBehind = hasFailed && hasReceivedStart(data, received);
-  const isRepeat =
-    wasReceived(data, signal) || [...received, ...unread].some((each) => messageKey(each) === messageKey(signal));
-  if (isRepeat && !unread.some(({ isLate }) => isLate)) return true;
-  const isOwed = ({ start, isLate }: Signal): boolean => start !== undefined && (isLate || isBehind);
-  const carried = [...unread.filter(isOwed), ...(isRepeat ? [] : [signal])];
-  const ended = [...received, ...unread.filter((each) => !isOwed(each))];
+  const known = [...received, ...unread];
+  const isNew =
+    signal !== undefined &&
+    !wasReceived(data, signal) &&
+    !known.some((each) => messageKey(each) === messageKey(signal));
+  const added = isNew ? [signal] : [];
+  const waiting = unread.filter(({ start, isLate }) => start !== undefined && (isLate || signal === undefined));
+  const [first] = [...waiting, ...added];
+  if (first === undefined) return signal !== undefined;
+  const isPassedOn = isPassedOnAmong([...known, ...added]);
+  const carried = [...unread.filter(isPassedOn), ...added];
+  const left = unread.filter((each) => !isPassedOn(each));
+  const ended = [...received, ...left];
   const restartId = randomId(store.context.env);
-  const first = carried.find(({ isLate }) => isLate) ?? signal;
   const next = {
     id: restartId,
     journal,
     inbox,
     carried: carriedDigests(carried),
     code: await code(),
-    first,
+    first: origin === undefined ? first : { ...first, start: { ...first.start!, origin } },
     ended,
     events,
     replacing: { context: first.start!.context },
@@ -131,7 +187,10 @@ async function replace(store: RunStore, job: StoredQueueJob, { signal, code }: S
   if (results.includes('full'))
     throw new EngineError('refused', `the inbox of run ${data.id} is full: delete the run`, { reason: 'too-large' });
   if (results.includes('ended')) return false;
-  return store.reopen({ id: job.id, before: job.data, data: text, version: next.code.version });
+  await leaveBehind(store, data, left);
+  const isReplaced = await store.reopen({ id: job.id, before: job.data, data: text, version: next.code.version });
+  if (isReplaced) await unmarkRun(store, job);
+  return isReplaced;
 }
 
 /** Returns the signals and events of a finished run, and the lengths of its lists. */
