@@ -39,7 +39,7 @@ const NOT_MEASURED = {
   shared: `cache claim close cron election ids kv limit lock lockAll outbox prepare queue readWriteLock register sagas
     semaphore stream transaction within workflow`,
   admin: 'forgetCodec queue stream streamStatuses workflow',
-  queue: 'add addJobs addJobsWithin addWithin on work workBatches workOn',
+  queue: 'add addJobs addJobsWithin addWithin keyHolders on work workBatches workOn',
   schedules: 'deleteAll put within',
   workflow: 'jobId notFound on request signalWithin start startVersion startWithin triggerOf work',
   stream: 'append appendWithin consume consumeBatches deadLetters inspect',

@@ -72,7 +72,9 @@ describe('SQLite by URL', () => {
     ]);
     expect(totals).toMatch(/^queue\/hooks +2 +0 +0 +2 +- /m);
     expect(days.trim().split('\n')).toHaveLength(8);
-    expect(errors).toMatch(/^0 +2 .* Error: no user \*$/m);
+    const group = /^([\da-f]{16}) +0 +2 .* no user \*$/m.exec(errors)![1]!;
+    const redrive = ['queues', 'redrive', 'hooks', '--all', '--error-group', group, '--engine', url];
+    expect(await quorate(...redrive)).toContain('requeued 2 dead letters');
   });
 
   test('the command line refuses a used id, and lists and redrives dead letters by key', async () => {

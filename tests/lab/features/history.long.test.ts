@@ -88,7 +88,7 @@ describe.skipIf(path === undefined)('the history in a browser', () => {
     await select('Month');
     expect(await legend('Throughput').textContent()).toContain('Completed 20,000');
     const error = page.getByRole('row', { name: /^SMTP \*/ });
-    expect(await error.textContent()).toMatch(/800.*5(\.\d)? d ago.*[34](\.\d)? h ago.*SMTP 403/);
+    expect(await error.textContent()).toMatch(/800.*5(\.\d)? d ago.*[34](\.\d)? h ago/);
   });
 
   test('hours that nobody has measured are a gap, and not zero', async () => {

@@ -5,6 +5,8 @@ import { idOf, typeOf } from './keys.ts';
 /** A first and a second failure may be passing. */
 const FAILURES_TOLERATED = 2;
 const ACTORS_MAX = 1001;
+/** How many of them a process names to operators, for each type. */
+const EXAMPLES_MAX = 50;
 /** Twice the longest delay between retries. What has not failed again by then was dropped, or has moved away. */
 const FORGET_MS = 600_000;
 
@@ -69,13 +71,21 @@ export class FailingActors {
       for (const [id, { at }] of failures) if (at < since) this.resolved(actor, id);
     const failing = [...this.#actors].filter(([actor]) => typeOf(actor) === type);
     if (failing.length === 0) return undefined;
-    const [actor, failures] = failing.at(-1)!;
-    const { error, sender } = [...failures.values()].at(-1)!;
+    // A message is stored with its sender, so an operator needs one example for each sender.
+    const [first, ...others] = failing
+      .reverse()
+      .slice(0, EXAMPLES_MAX)
+      .flatMap(([actor, failures]) =>
+        Array.from(new Map(failures.values().map((each) => [each.sender, each])).values(), ({ error, sender }) => ({
+          error,
+          example: idOf(actor),
+          ...(sender !== undefined && { sender: { type: typeOf(sender), id: idOf(sender) } }),
+        })),
+      );
     return {
       count: failing.length,
-      error,
-      example: idOf(actor),
-      ...(sender !== undefined && { sender: { type: typeOf(sender), id: idOf(sender) } }),
+      ...first!,
+      ...(others.length > 0 && { others: others.slice(0, EXAMPLES_MAX - 1) }),
     };
   }
 }

@@ -5,6 +5,7 @@ import {
   type Handlers,
   invalid,
   randomId,
+  type StoredWork,
   type WaitLoop,
   WarningThrottle,
   type WorkHooks,
@@ -68,7 +69,7 @@ export interface Scope {
   /** Await this before refusing a call without I/O, so that a loop of retries cannot starve the event loop. */
   throttleRefusal(): Promise<void>;
   /** Emits a warning, at most once a minute for each `topic`. */
-  warn(code: WarningCode, topic: string, message: string, error?: unknown): void;
+  warn(code: WarningCode, topic: string, message: string, error?: unknown, work?: StoredWork): void;
 }
 
 /** The time for a call, a message or an alarm of this type. */
@@ -119,8 +120,9 @@ export function createScope(context: Context<unknown>, given: Settings, stopped:
     request: (what, send, attempt = 1) => withTimeout(env, requestMs * Math.min(attempt, 4), what, send),
     reserveConnection: (forMs) => backend.reserveConnection?.(reservation, forMs),
     throttleRefusal: () => context.shutdown.throttleRefusal(),
-    warn: (code, topic, message, error) => {
-      if (!stopped.aborted && throttle.isDue(topic)) warnings.emit(code, message, error);
+    warn: (code, topic, message, error, work) => {
+      if (stopped.aborted || !throttle.isDue(topic)) return;
+      warnings.emit(code, message, error, work && context.hooks.fieldsOf(work));
     },
   };
 }

@@ -1,7 +1,7 @@
 import { type JobStatus, listJobs } from '../features/inspection/jobs.ts';
 import { type ListOptions, timeoutIn } from '../features/inspection/options.ts';
 import { listOutboxes } from '../features/inspection/outboxes.ts';
-import { listQueues, type QueueStatus, type QueuesOptions } from '../features/inspection/queues.ts';
+import { listQueuesInUse, type QueueStatus, type QueuesOptions } from '../features/inspection/queues.ts';
 import { listSagas, type SagaListOptions, type SagaStatus } from '../features/inspection/sagas.ts';
 import { listSchedules, type ScheduleStatus } from '../features/inspection/schedules.ts';
 import { listWorkflows, type WorkflowStatus } from '../features/inspection/workflows.ts';
@@ -32,9 +32,9 @@ export abstract class CoordinatorListings<Tx> extends CoordinatorLifecycle<Tx> {
     return listJobs(this.context, timeoutIn(options));
   }
 
-  /** Lists the queues that contain jobs or are paused, sorted by name, with the number of jobs in each state. */
+  /** Lists the queues that contain jobs, are paused or have a worker, by name, with the number of jobs in each state. */
   queues(options?: QueuesOptions): Promise<readonly QueueStatus[]> {
-    return listQueues(this.context, options);
+    return listQueuesInUse(this.context, options);
   }
 
   /** Lists the streams, sorted by name, with the position and lag of each group. */

@@ -261,6 +261,8 @@ export interface FinishRange {
   readonly untilMs?: number | undefined;
   /** Reverses the order. */
   readonly isEarliestFirst?: boolean | undefined;
+  /** Only the dead letters with `holdsKey` are wanted. The store may leave out the others, even if a page is then empty. */
+  readonly holdsKey?: true | undefined;
 }
 
 /** The result of {@link QueueStore.listKey} and {@link QueueStore.listDeadOfKey}. */

@@ -46,6 +46,8 @@ interface TaskFailure {
   readonly example?: string;
   /** The actor that has sent the example's failing message. It stores the message until that is deferred. */
   readonly sender?: { readonly type: string; readonly id: string } | undefined;
+  /** Further examples. */
+  readonly others?: readonly Omit<TaskFailure, 'count' | 'others'>[] | undefined;
 }
 
 /** A coordinator that has reported recently. */
@@ -201,7 +203,9 @@ export class ProcessDirectory {
 
 function withError<T extends ProcessTask>(task: T, convert: (error: string) => string): T {
   const { failure } = task;
-  return failure === undefined ? task : { ...task, failure: { ...failure, error: convert(failure.error) } };
+  if (failure === undefined) return task;
+  const others = failure.others?.map((each) => ({ ...each, error: convert(each.error) }));
+  return { ...task, failure: { ...failure, error: convert(failure.error), ...(others && { others }) } };
 }
 
 /** Lists the processes that have reported in the last 90 seconds, oldest first. */

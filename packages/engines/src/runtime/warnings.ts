@@ -1,14 +1,21 @@
 /** Reports problems that no caller would otherwise see. Every warning of this package goes through this class. */
 import { callListener, withoutControls } from '@quorate/patterns/base';
 import { type ErrorDetails, errorDetailsOf, formatErrorDetails } from './errors/error-details.ts';
+import type { FailedWork } from './handlers/work.ts';
 import { withoutAsyncContext } from './process/async-context.ts';
 import { stateOf } from './process/shared-state.ts';
 
 /** The category of a {@link Warning}. More values may be added. */
 export type WarningCode = `QUORATE_${string}`;
 
-/** A problem that no caller sees, such as an outage, a failed job or a risky configuration. */
-export interface Warning {
+/** The fields that `onFailed` receives, without the error. An attempt that will be retried has no `state`. */
+export type WorkFields = Omit<FailedWork, 'error' | 'state'> & Partial<Pick<FailedWork, 'state'>>;
+
+/**
+ * A problem that no caller sees, such as an outage, a failed job or a risky configuration. A warning about failed work
+ * also has the fields that `onFailed` receives, such as `kind`, `name`, `id` and `context`.
+ */
+export interface Warning extends Partial<Omit<FailedWork, 'error'>> {
   /** The stable category, such as `QUORATE_UNAVAILABLE`. */
   readonly code: WarningCode;
   /** What happened, and what to do. The wording may change. */
@@ -25,7 +32,7 @@ export interface Logger {
 
 /** Where warnings go. If neither option is set, they go to `process.emitWarning()`. */
 export interface WarningOptions {
-  /** Receives each warning as `logger.warn({ code, errorDetails }, message)`. */
+  /** Receives each warning as `logger.warn(fields, message)`, with the other fields of {@link Warning}. */
   readonly logger?: Logger | undefined;
   /** Called with each warning, in addition to `logger`. */
   readonly onWarning?: ((warning: Warning) => void) | undefined;
@@ -68,12 +75,13 @@ export class Warnings {
    * Never throws: if the application's handler fails, the warning goes to the process instead.
    *
    * @param error The failure that the warning reports: a thrown value, or its `ErrorDetails`.
+   * @param work The work that has failed, from `hooks.fieldsOf()`.
    */
-  emit(code: WarningCode, text: string, error?: unknown): void {
+  emit(code: WarningCode, text: string, error?: unknown, work?: WorkFields): void {
     const message = withoutControls(text);
     const options = this.#options;
     const errorDetails = error === undefined ? undefined : errorDetailsOf(error);
-    const fields = { code, ...(errorDetails && { errorDetails }) };
+    const fields = { code, ...work, ...(errorDetails && { errorDetails }) };
     const toProcess = (): void =>
       globalThis.process?.emitWarning?.(message, {
         code,
@@ -93,12 +101,12 @@ export class Warnings {
    * @param scope The object that the warning is about, such as the application's pool, which several coordinators may
    * share. Pass `globalThis` for once per process.
    */
-  once(code: WarningCode, message: string, { key = message, scope = this, error }: OnceScope = {}): void {
+  once(code: WarningCode, message: string, { key = message, scope = this, error, work }: OnceScope = {}): void {
     const reported = stateOf(scope, Reported);
     if (reported.has(key)) return;
     if (reported.size >= REPORTED_MAX) reported.delete(reported.values().next().value!);
     reported.add(key);
-    this.emit(code, message, error);
+    this.emit(code, message, error, work);
   }
 }
 
@@ -106,4 +114,5 @@ interface OnceScope {
   readonly key?: string;
   readonly scope?: object;
   readonly error?: unknown;
+  readonly work?: WorkFields | undefined;
 }

@@ -76,7 +76,7 @@ async function receive(
     if (failing.has(key)) failing.resolved(key, messageId(sender, position));
     return { effects };
   }
-  const failure = turn.reportFailure(method, `the message ${method}() from ${sender} to ${key}`, outcome);
+  const failure = turn.reportFailure(message, earlier + 1, `the message ${method}() from ${sender} to ${key}`, outcome);
   turn.countFailure(messageId(sender, position), message, earlier + 1, run, failure.error!);
   return { failure };
 }

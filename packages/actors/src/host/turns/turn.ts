@@ -147,11 +147,17 @@ export class Turn {
   }
 
   /** Warns of a failed alarm or message, and returns what to store for inspection. */
-  reportFailure(method: string, what: string, outcome: Outcome): Required<LastFailure> {
+  reportFailure(call: MethodCall, attempt: number, what: string, outcome: Outcome): Required<LastFailure> {
     const error = errorOf(outcome, 'not-applied');
     const message = `${what} has failed, and will be retried: ${error.message}`;
     if (this.activation.phase !== 'ended')
-      this.scope.warn('QUORATE_ACTOR_FAILED', `${this.type.name}.${method}`, message, error);
+      this.scope.warn(
+        'QUORATE_ACTOR_FAILED',
+        `${this.type.name}.${call.method}`,
+        message,
+        error,
+        describeCall(this.activation.key, call, attempt),
+      );
     return { error: error.message.slice(0, ERROR_LENGTH_MAX), errorDetails: errorDetailsOf(error) };
   }
 }

@@ -65,7 +65,7 @@ async function fire(turn: Turn, alarm: Alarm): Promise<void> {
   }
   const failures = alarm.failures + 1;
   const dueAt = scope.now() + backoffSeconds(scope.env, failures, RETRY_MAX_MS);
-  const { error, errorDetails } = turn.reportFailure(call.method, `the alarm ${alarm.name} of ${key}`, outcome);
+  const { error, errorDetails } = turn.reportFailure(call, failures, `the alarm ${alarm.name} of ${key}`, outcome);
   turn.countFailure(alarm.position, call, failures, run, error!);
   const isDetailed = others.filter((other) => other.errorDetails !== undefined).length < DETAILED_FAILURES_MAX;
   const failed = { ...alarm, dueAt, failures, error, errorDetails: isDetailed ? errorDetails : undefined };

@@ -109,12 +109,17 @@ export async function typeView(shared: Shared, params: Params): Promise<View> {
   return { title: type, trail: [link('Actors', { group })], blocks: [...(await failing(shared, group, type)), table] };
 }
 
+type Failure = NonNullable<ProcessTask['failure']>;
+
 /** Returns what each host of a type has reported about its failing actors. */
-async function failuresOf(shared: Shared, group: string, type: string): Promise<NonNullable<ProcessTask['failure']>[]> {
+async function failuresOf(shared: Shared, group: string, type: string): Promise<Failure[]> {
   const isHost = (task: ProcessTask): boolean => task.kind === 'actors' && task.name === group && task.part === type;
   const tasks = ((await processesRunning(shared, isHost)) ?? []).flatMap(({ tasks }) => tasks.filter(isHost));
   return tasks.flatMap(({ failure }) => failure ?? []);
 }
+
+const examplesIn = (failures: readonly Failure[]): Omit<Failure, 'count'>[] =>
+  failures.flatMap((failure) => [failure, ...(failure.others ?? [])]);
 
 /** Returns failing messages to an actor that are still stored with their senders, as far as its host has named those. */
 async function incoming(
@@ -123,23 +128,25 @@ async function incoming(
   group: string,
   { type, id }: ActorAddress,
 ): Promise<ActorMessage[]> {
-  const { sender } = (await failuresOf(shared, group, type)).find(({ example }) => example === id) ?? {};
-  if (sender === undefined || (sender.type === type && sender.id === id)) return [];
-  const { messages = [] } = (await adminOf(shared, params).get(sender.type, sender.id)) ?? {};
+  const messages: ActorMessage[] = [];
+  for (const { example, sender } of examplesIn(await failuresOf(shared, group, type)))
+    if (example === id && sender !== undefined && !(sender.type === type && sender.id === id))
+      messages.push(...((await adminOf(shared, params).get(sender.type, sender.id))?.messages ?? []));
   return messages.filter(({ status, to }) => status === 'failing' && to.type === type && to.id === id);
 }
 
-/** Shows one failing actor of each host. */
+/** Shows the failing actors that the hosts have named. */
 async function failing(shared: Shared, group: string, type: string): Promise<Block[]> {
   const failures = await failuresOf(shared, group, type);
   if (failures.length === 0) return [];
   const total = failures.reduce((sum, failure) => sum + failure.count, 0);
+  const errors = new Map(examplesIn(failures).map(({ example = '', error }) => [example, error]));
   return [
     {
       kind: 'table',
-      title: `${counted(total, 'actor')} with failing messages or alarms, such as`,
+      title: `${counted(total, 'actor')} with failing messages or alarms${errors.size < total ? ', such as' : ''}`,
       columns: ['Id', 'Error'],
-      rows: failures.map(({ example: id = '', error }) => ({
+      rows: Array.from(errors, ([id, error]) => ({
         id,
         cells: [link(id, { group, type, id }), errorExcerpt(error)],
       })),

@@ -31,7 +31,7 @@ const endOfSecond = (at: Date): Date => (at.getMilliseconds() === 0 ? new Date(N
  */
 export async function eventsTable(stream: Stream, title: string, here: Params, params: Params): Promise<Table> {
   const key = params['key'] === undefined ? undefined : nameIn(params, 'key');
-  const filter = definedOnly({ key });
+  const filter = definedOnly({ key, errorGroup: params['error'] });
   const from = startIn(params);
   const { events, next } = await stream.browse({ ...filter, from, reverse: true, limit: PAGE_ROWS });
   const newer =
@@ -55,7 +55,7 @@ export async function eventsTable(stream: Stream, title: string, here: Params, p
     filters: FILTERS,
     columns: ['Position', 'Time', 'Key', 'Body', ...(hasFailures ? ['Original position', 'Error'] : [])],
     rows: events.map(rowOf),
-    empty: { title: (key ?? from) === undefined ? `No ${title.toLowerCase()}` : 'Nothing matches' },
+    empty: { title: (key ?? from ?? params['error']) === undefined ? `No ${title.toLowerCase()}` : 'Nothing matches' },
     pageParam: 'page',
     next: next?.toString(),
     previous: newer.at(-1)?.position.toString(),

@@ -3,12 +3,15 @@
 import type { StreamBlockedPartition, StreamGroupStatus, StreamPartitionStatus } from '@quorate/engines';
 import type { Shared } from '../../section.ts';
 import type { Action, Badge, Params, Table, View } from '../../views.ts';
+import { errorGroupTitle } from '../history/error-groups.ts';
 import { pageBy } from '../paging.ts';
 import { serverTime } from '../server-time.ts';
 import { badge, count, duration, errorBlock, errorExcerpt, jsonExcerpt, link, time } from '../values.ts';
 import { eventBlocks, eventsTable } from './events.ts';
 import { streamHistory } from './history.ts';
 import { type SelectedGroup, TITLE } from './selection.ts';
+
+const COUNT_MAX = 1000;
 
 const STATES: Readonly<Record<StreamPartitionStatus['state'], Badge>> = {
   idle: badge('Idle', 'neutral'),
@@ -166,6 +169,14 @@ export async function deadLettersView(shared: Shared, { stream, group }: Selecte
     confirm: `Delete all dead letters of ${group.name} permanently?`,
     facts: [['Dead letters', count(status.events)]],
   };
+  const errorGroup = params['error'];
+  if (errorGroup !== undefined) {
+    const { events, next } = await letters.browse({ errorGroup, reverse: true, limit: COUNT_MAX });
+    const total = `${events.length.toLocaleString('en')}${next === undefined ? '' : '+'}`;
+    const title = `Dead letters with this error: ${total}`;
+    const blocks = [await eventsTable(letters, title, here, params)];
+    return { title: await errorGroupTitle(stream, params), trail: [...trail, link('Dead letters', here)], blocks };
+  }
   // A group that handles the dead letters would be deleted with them.
   const actions = status.groups.length === 0 ? [remove] : [];
   return { title: 'Dead letters', trail, actions, blocks: [await eventsTable(letters, 'Dead letters', here, params)] };

@@ -1,4 +1,5 @@
 import type { Stream } from '@quorate/engines';
+import { errorGroupOf } from '@quorate/engines/internal';
 import { definedOnly } from '@quorate/patterns/base';
 import type { Shared } from '../../section.ts';
 import type { History, Params } from '../../views.ts';
@@ -9,6 +10,13 @@ import { serverTime } from '../server-time.ts';
 export async function streamHistory(shared: Shared, stream: Stream, params: Params): Promise<History> {
   const { group } = params;
   const toGroup = (name: string): Params => ({ stream: stream.name, group: name });
+  const groups = await stream.groups();
+  const isBlocking = (error: string, name: string): boolean =>
+    groups.some(
+      (each) =>
+        each.name === name &&
+        each.partitions.some(({ errorDetails }) => errorDetails && errorGroupOf(errorDetails).id === error),
+    );
   return historyBlock(
     {
       read: (options) => stream.stats(definedOnly({ ...options, group })),
@@ -17,11 +25,11 @@ export async function streamHistory(shared: Shared, stream: Stream, params: Para
       backlog: 'the lag in events',
       wait: 'from appended to started',
       run: 'of one call of the handler',
-      itemsWith({ failed, part = group }) {
+      itemsWith({ id, failed, part }) {
         if (part === undefined) return undefined;
-        // The view of a group lists the events that it keeps retrying.
-        if (failed === 0) return group === undefined ? toGroup(part) : undefined;
-        return { ...toGroup(part), show: 'dead' };
+        if (failed > 0 && !isBlocking(id, part)) return { ...toGroup(part), show: 'dead', error: id };
+        // The view of a group begins with the events that block it.
+        return group === undefined ? toGroup(part) : undefined;
       },
       ...(group === undefined && { added: 'Appended', parts: { noun: 'Group', to: toGroup } }),
     },

@@ -109,7 +109,7 @@ export class QueueReader {
     limit: number,
     cursor?: string,
     valueMaxBytes?: number,
-    { sinceMs, untilMs, isEarliestFirst }: FinishRange = {},
+    { sinceMs, untilMs, isEarliestFirst, holdsKey }: FinishRange = {},
   ): { jobs: StoredQueueJob[]; next: string | undefined } {
     const stages = stagesOf(state);
     const [, cursorStage, after] = CURSOR.exec(cursor ?? '') ?? [];
@@ -132,7 +132,7 @@ export class QueueReader {
     const page = fitting(found.slice(0, limit), valueMaxBytes);
     const last = page.at(-1)!;
     return {
-      jobs: page.map((job) => this.#stored(job, valueMaxBytes)),
+      jobs: page.filter(({ turn }) => !holdsKey || turn === 'slot').map((job) => this.#stored(job, valueMaxBytes)),
       next: found.length > page.length ? `${last.stage}/${stageOrder(last)}` : undefined,
     };
   }

@@ -25,6 +25,12 @@ export const queueOrderCases: readonly EngineCase[] = [
     expectEqual(await drain(), ['c2'], 'the jobs beside the dead letters');
     const dead = (await queue.list('dead')).jobs.map(({ data, holdsKey }) => `${data} ${holdsKey}`);
     expectEqual(dead.sort(), ['a1 true', 'b1 true', 'c1 undefined'], 'the dead letters');
+    const holders = (await queue.keyHolders(10)).map(({ key }) => key);
+    expectEqual(holders.sort(), ['a', 'b'], 'the keys that are held');
+    const errorGroup = (await queue.stats()).errors[0]!.id;
+    expectEqual((await queue.counts({ errorGroup })).dead, 3, 'the dead letters of a group of errors');
+    const counts = await client.shared.backend.queues!.counts(queue.name, 10, { dead: 2 });
+    expectThat(counts.dead >= 2 && counts.waiting === 2, 'a lower limit for one state changes no other count');
     expectEqual(await deadOf('a'), [a1], 'the dead letters of a key');
     broken.clear();
     await queue.redrive(a1!);

@@ -17,16 +17,13 @@ const INTERRUPTIONS_REPORTED = 3;
 export class JobReporter {
   readonly #context: Context<unknown>;
   readonly #name: string;
-  readonly #onError: (error: unknown, run?: JobRun) => unknown;
+  readonly #onError: ((error: unknown, run?: JobRun) => unknown) | undefined;
   #hasReportedClock = false;
 
   constructor(context: Context<unknown>, name: string, onError: ((error: unknown, run?: JobRun) => void) | undefined) {
     this.#context = context;
     this.#name = name;
-    this.#onError =
-      onError === undefined
-        ? this.#warnOfFailure
-        : guardedListener(context.warnings, `onError of cron job ${name}`, onError);
+    this.#onError = onError && guardedListener(context.warnings, `onError of cron job ${name}`, onError);
   }
 
   /**
@@ -34,7 +31,8 @@ export class JobReporter {
    * their errors become warnings.
    */
   error(error: unknown, run?: StoredRun): void {
-    this.#onError(error, run && toJobRun(run));
+    if (this.#onError === undefined) this.#warnOfFailure(error, run);
+    else this.#onError(error, run && toJobRun(run));
     if (run?.outcome === 'failed') this.#context.hooks.failed(this.describe(run), 'failed', error);
   }
 
@@ -108,10 +106,13 @@ export class JobReporter {
     return { engine, name: this.#name, scheduledAt: new Date(scheduledAt), attempt: attempts };
   }
 
-  readonly #warnOfFailure = (error: unknown): void =>
-    this.#warn(`cron job ${this.#name} failed: ${errorText(error)}`, error);
+  #warnOfFailure(error: unknown, run: StoredRun | undefined): void {
+    const { hooks, warnings } = this.#context;
+    const work = run && hooks.fieldsOf(this.describe(run), run.outcome === 'failed' ? 'failed' : undefined);
+    warnings.emit('QUORATE_JOB', `cron job ${this.#name} failed: ${errorText(error)}`, error, work);
+  }
 
-  #warn(message: string, error?: unknown): void {
-    this.#context.warnings.emit('QUORATE_JOB', message, error);
+  #warn(message: string): void {
+    this.#context.warnings.emit('QUORATE_JOB', message);
   }
 }

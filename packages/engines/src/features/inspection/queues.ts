@@ -5,6 +5,7 @@ import type { Context } from '../../runtime/context.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { checkAbove, checkInteger } from '../../runtime/validation/arguments.ts';
 import { ACTIONS_PREFIX } from '../queue/producer/stored-actions.ts';
+import { listWorkers } from '../queue/worker/worker-directory.ts';
 import { countsUpTo, type QueueJobCounts } from '../queue-jobs/counts.ts';
 import { queueStoreOf } from '../queue-jobs/store.ts';
 import { countEach } from './counting.ts';
@@ -57,4 +58,14 @@ export async function listQueues<Tx>(
     if (isHealthy && [INTAKE_PREFIX, ACTIONS_PREFIX].some((prefix) => queue.name.startsWith(prefix))) return undefined;
     return { ...queue, ...(oldestWaitingMs !== undefined && { oldestWaitingMs }) };
   });
+}
+
+const EMPTY = { waiting: 0, delayed: 0, running: 0, completed: 0, dead: 0, cancelled: 0, isPaused: false };
+
+/** Like `listQueues`, with the empty queues that have a worker, so that a metric of an idle queue is 0 and not absent. */
+export async function listQueuesInUse<Tx>(context: Context<Tx>, options: QueuesOptions = {}): Promise<QueueStatus[]> {
+  const queues = new Map((await listQueues(context, options)).map((queue) => [queue.name, queue]));
+  for (const { queue: name } of await listWorkers(context as Context<unknown>, options.timeoutMs ?? REQUEST_TIMEOUT_MS))
+    queues.getOrInsert(name, { name, ...EMPTY });
+  return [...queues.keys()].sort().map((name) => queues.get(name)!);
 }

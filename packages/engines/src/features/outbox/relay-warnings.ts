@@ -1,6 +1,7 @@
 import type { Context } from '../../runtime/context.ts';
+import type { StoredWork } from '../../runtime/handlers/work-hooks.ts';
 import { ProcessDirectory, type ProcessTask } from '../../runtime/process-directory.ts';
-import { WarningThrottle } from '../../runtime/warnings.ts';
+import { WarningThrottle, type WorkFields } from '../../runtime/warnings.ts';
 
 /** With the default delays, the attempt after these starts a quarter of a minute after the first. */
 const FAILURES_TOLERATED = 4;
@@ -42,14 +43,18 @@ export class RelayWarnings {
   }
 
   /** Without this, a wrong address would be reported only an hour later, with the first dead letter. */
-  failed(attempt: number, why: string, error: unknown): void {
+  failed(attempt: number, why: string, error: unknown, work: StoredWork | undefined): void {
     const streak = this.#streak;
     streak.failures += 1;
     this.#lastError = why;
     if (streak.failures === FAILURES_TOLERATED + 1) this.#context.state(ProcessDirectory).taskChanged();
     if (streak.isReported || Math.min(attempt, streak.failures) <= FAILURES_TOLERATED) return;
     streak.isReported = true;
-    this.#warn(`the last ${streak.failures} deliveries of outbox ${this.#outbox} have all failed: ${why}`, error);
+    this.#warn(
+      `the last ${streak.failures} deliveries of outbox ${this.#outbox} have all failed: ${why}`,
+      error,
+      work && this.#context.hooks.fieldsOf(work),
+    );
   }
 
   /**
@@ -64,11 +69,12 @@ export class RelayWarnings {
     this.#warn(`a delivery of outbox ${this.#outbox} timed out after ${sendMs} ms and will be retried. ${advice}`);
   }
 
-  deadLettered(why: string, error: unknown): void {
+  deadLettered(why: string, error: unknown, work: StoredWork | undefined): void {
     if (this.#throttle.isDue('dead letter'))
       this.#warn(
         `outbox ${this.#outbox} dead-lettered a message (deadLetters() lists it and any later ones): ${why}`,
         error,
+        work && this.#context.hooks.fieldsOf(work, 'dead'),
       );
   }
 
@@ -94,7 +100,7 @@ export class RelayWarnings {
     );
   }
 
-  #warn(message: string, error?: unknown): void {
-    this.#context.warnings.emit('QUORATE_OUTBOX', message, error);
+  #warn(message: string, error?: unknown, work?: WorkFields): void {
+    this.#context.warnings.emit('QUORATE_OUTBOX', message, error, work);
   }
 }

@@ -151,7 +151,8 @@ export class Relay<Tx, M> {
     const effects: OutboxRelayEffect<NumberedMessage>[] = [];
     this.#kernel.step(input, clock.monotonic(), effects);
     if (input.kind === 'failed' && this.#isRunning) {
-      this.#warnings.failed(input.attempt ?? 0, input.why, attempted?.error);
+      const work = attempted && describeMessage(this.#config.name, attempted);
+      this.#warnings.failed(input.attempt ?? 0, input.why, attempted?.error, work);
       if (attempted !== undefined && this.#kernel.isRetrying(input.position))
         this.#failedAttempts.set(attempted.message, attempted.attempt);
     }
@@ -235,9 +236,11 @@ export class Relay<Tx, M> {
       isFound = await this.#store.deadLetter(effect, key);
     }
     if (isFound !== undefined) this.#failedAttempts.forget(effect.position);
-    if (isFound === true) this.#warnings.deadLettered(effect.why, attempted?.error);
-    if (isFound === true && attempted !== undefined)
-      context.hooks.failed(describeMessage(name, attempted), 'dead', attempted.error ?? new Error(effect.why));
+    if (isFound === true) {
+      const work = attempted && describeMessage(name, attempted);
+      this.#warnings.deadLettered(effect.why, attempted?.error, work);
+      if (work !== undefined) context.hooks.failed(work, 'dead', attempted?.error ?? new Error(effect.why));
+    }
     if (!this.#isRunning) return;
     if (isFound === true || !effect.holdsKey) this.#step({ kind: 'parked', position: effect.position, isDone: true });
     // A former relay or an operator has deleted it. Nothing blocks the later messages, but this relay has read past

@@ -1,6 +1,8 @@
 import type { ProcessTask } from '../../runtime/process-directory.ts';
 import { type Check, type Finding, symptom, tally } from './check.ts';
 
+const NAMED_MAX = 3;
+
 /** The hosts report what fails, because finding it in the store would take a scan of every actor. */
 export const actorsCheck: Check = {
   feature: 'actors',
@@ -14,7 +16,9 @@ export const actorsCheck: Check = {
     return [...byType.values()].map((tasks): Finding => {
       const failures = tasks.flatMap(({ failure }) => failure ?? []);
       const count = failures.reduce((sum, failure) => sum + failure.count, 0);
-      const error = failures[0] && `${failures[0].example}: ${failures[0].error}`;
+      const examples = failures.flatMap((failure) => [failure, ...(failure.others ?? [])]);
+      const named = [...new Map(examples.map(({ example, error }) => [example, `${example}: ${error}`])).values()];
+      const error = named.slice(0, NAMED_MAX).join('; ') || undefined;
       return {
         name: tasks[0]!.name,
         part: tasks[0]!.part,

@@ -3,6 +3,8 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { memory } from '../../backends/memory/index.ts';
 import type { Coordinator } from '../../coordinator.ts';
 import { measureProblems } from '../../integrations/metrics/problems.ts';
+import { Inspection } from './check.ts';
+import { workflowsCheck } from './workflows.ts';
 
 const MINUTE_MS = 60_000;
 const fail = (): never => {
@@ -152,4 +154,38 @@ test('the metrics have a series for each problem, and say when they could not be
   expect(text).toContain('quorate_problems_up 1');
   vi.spyOn(shared.backend.queues!, 'names').mockRejectedValue(new Error('connection reset'));
   expect(await passing(registry.metrics())).toContain('quorate_problems_up 0');
+});
+
+test('a held key and a failed schedule are reported although many other jobs have died since', async () => {
+  const mail = shared.queue('mail');
+  mail.work(fail, { concurrentMax: 500 });
+  await mail.add(0, { key: 'acme' });
+  await passing(mail.schedules.put('daily', { everyMs: 10 * MINUTE_MS }), 10 * MINUTE_MS + 1000);
+  await passing(mail.addMany(Array.from({ length: 1100 }, () => ({ data: 0 }))), 1000);
+  expect(await problems()).toEqual([
+    'error mail: 1,000+ dead letters',
+    'error mail: 1 key held by a dead letter',
+    'error mail: 1 schedule whose last job failed',
+  ]);
+});
+
+test('the summary of a workflow counts its failed runs after they have ceased to be a problem', async () => {
+  const orders = shared.workflow('orders', async (_, fails: boolean) => fails && fail());
+  orders.work();
+  await passing(orders.start('a', true), 61 * MINUTE_MS);
+  await passing(orders.start('b', false), 1000);
+  expect(await passing(workflowsCheck.run(new Inspection(shared.context)))).toMatchObject([
+    { counts: { completed: 1, failed: 1 }, symptoms: [] },
+  ]);
+});
+
+test('a run that is stuck in a compensation is reported with the text of its error', async () => {
+  const orders = shared.workflow('orders', async (wf) => {
+    await wf.step('reserve', () => {}, { compensate: fail });
+    fail();
+  });
+  orders.work();
+  await passing(orders.start('a'), 1000);
+  const { error } = (await passing(orders.get('a')))!;
+  expect(await passing(shared.admin.problems())).toMatchObject([{ kind: 'stuck', error }]);
 });

@@ -4,10 +4,11 @@ import { readEach } from '../../runtime/async/read-each.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import { isInternalQueue } from '../inspection/internal-names.ts';
 import { listQueues, type QueueStatus } from '../inspection/queues.ts';
+import { keyHolders } from '../queue/management/keyed-jobs.ts';
 import { ACTIONS_PREFIX } from '../queue/producer/stored-actions.ts';
 import { queueStoreOf } from '../queue-jobs/store.ts';
 import { patternOf } from '../stats/error-groups.ts';
-import { QUEUE_PREFIX } from '../workflow/storage/format.ts';
+import { QUEUE_PREFIX, stuckOf } from '../workflow/storage/format.ts';
 import { activeNames, discardedFailures, largerOf, retries } from './attempts.ts';
 import {
   CHECKS_AT_ONCE,
@@ -24,6 +25,7 @@ import {
 
 /** This many running jobs are read to learn how long ago their workers went away. */
 const RUNNING_SAMPLE = 100;
+const ERRORS_SAMPLE = 200;
 /** A worker that has started a job this long ago has had two chances to report. */
 const REPORTED_MS = 60_000;
 
@@ -66,7 +68,8 @@ async function findingOf(inspection: Inspection, queue: QueueStatus): Promise<Fi
   const { name, isPaused, waiting, delayed, running, completed } = queue;
   const dead = await deadOf(inspection, queue);
   const kept = symptom('error', 'dead-letters', queue.dead, ['dead letter'], commonError(inspection, dead));
-  const holders = dead.filter(({ holdsKey }) => holdsKey);
+  const holders =
+    queue.dead > dead.length ? await holdersOf(inspection, name) : dead.filter(({ holdsKey }) => holdsKey);
   return {
     name,
     state: `${isPaused ? 'Paused: ' : ''}${tally({ waiting, running, completed })}`,
@@ -80,9 +83,14 @@ async function findingOf(inspection: Inspection, queue: QueueStatus): Promise<Fi
   };
 }
 
-/** The latest dead letters. */
+function holdersOf({ context, timeoutMs }: Inspection, name: string): Promise<StoredQueueJob[]> {
+  const request = <T>(send: () => Promise<T>): Promise<T> => withTimeout(context.env, timeoutMs, 'listing jobs', send);
+  return keyHolders({ name, store: queueStoreOf(context), request }, COUNT_MAX + 1);
+}
+
+/** The latest dead letters, which supply the error to show. */
 const deadOf = async (inspection: Inspection, { name, dead }: QueueStatus): Promise<readonly StoredQueueJob[]> =>
-  dead === 0 ? [] : firstJobs(inspection, name, 'dead', COUNT_MAX);
+  dead === 0 ? [] : firstJobs(inspection, name, 'dead', ERRORS_SAMPLE);
 
 /** Returns the latest error of the group that most of these jobs have. */
 function commonError({ context }: Inspection, jobs: readonly StoredQueueJob[]): string | undefined {
@@ -103,7 +111,7 @@ export async function givenUp(
 ): Promise<Symptom[]> {
   if (dead === 0) return [];
   const [latest] = await firstJobs(inspection, name, 'dead', 1);
-  return symptom('error', kind, dead, [noun], inspection.context.values.inspectText(latest?.error));
+  return symptom('error', kind, dead, [noun], stuckOf(inspection.context.values.inspectText(latest?.error)).stuck);
 }
 
 /** Only a worker takes back the jobs of one that has crashed. Without any, they stay in the state `running`. */

@@ -1,9 +1,6 @@
 import { listSagaIds, readSagas, type SagaId } from '../inspection/sagas.ts';
 import { type Check, type Finding, symptom, tally } from './check.ts';
 
-/** Each running saga costs a read of its journal, so only this many of a name are examined. */
-const EXAMINED_MAX = 100;
-
 export const sagasCheck: Check = {
   feature: 'saga',
   isSupported: () => true,
@@ -15,7 +12,7 @@ export const sagasCheck: Check = {
     const findings: Finding[] = [];
     for (const [name, ids] of byName) {
       const open = ids.filter(({ isOpen }) => isOpen);
-      const examined = await readSagas(context, open.slice(0, EXAMINED_MAX), timeoutMs);
+      const examined = await readSagas(context, open, timeoutMs);
       const stuck = ids.length - open.length + examined.filter(({ state }) => state === 'stuck').length;
       const stalled = examined.filter(({ isStalled }) => isStalled);
       const [example] = await readSagas(context, ids.filter(({ isOpen }) => !isOpen).slice(0, 1), timeoutMs);

@@ -1,11 +1,12 @@
 import { readEach } from '../../runtime/async/read-each.ts';
 import type { QueueStatus } from '../inspection/queues.ts';
 import { ACTIONS_PREFIX } from '../queue/producer/stored-actions.ts';
+import { queryOf } from '../workflow/finding/filter.ts';
+import { countAll, countRuns, findPage } from '../workflow/finding/queries.ts';
 import { summaryOf } from '../workflow/run-info.ts';
-import { WorkflowRuns } from '../workflow/runs.ts';
 import { QUEUE_PREFIX, signalQueueOf } from '../workflow/storage/format.ts';
 import { heldRuns } from '../workflow/storage/held-runs.ts';
-import { RunStores } from '../workflow/storage/run-store.ts';
+import { type RunStore, RunStores } from '../workflow/storage/run-store.ts';
 import { activeNames, discardedFailures, largerOf, stepRetries } from './attempts.ts';
 import {
   CHECKS_AT_ONCE,
@@ -19,9 +20,6 @@ import {
   tally,
 } from './check.ts';
 import { backlog, countQueues, givenUp, intakeFindings } from './queues.ts';
-
-/** The first page is small, so that a workflow with few recent failures costs little. */
-const PAGES = [10, 1000, 1000, 1000];
 
 export const workflowsCheck: Check = {
   feature: 'workflow',
@@ -43,8 +41,10 @@ export const workflowsCheck: Check = {
 
 async function findingOf(inspection: Inspection, queue: QueueStatus): Promise<Finding> {
   const name = queue.name.slice(QUEUE_PREFIX.length);
-  const counts = { queued: queue.waiting, running: queue.running, waiting: queue.delayed, completed: queue.completed };
-  const kept = await failures(inspection, name, queue);
+  const store = inspection.context.state(RunStores).of(name, inspection.timeoutMs);
+  const { queued, running, waiting, completed, failed } = await countAll(store, queue, COUNT_MAX + 1);
+  const counts = { queued, running, waiting, completed, ...(failed > 0 && { failed }) };
+  const kept = failed === 0 ? [] : await failures(inspection, store);
   return {
     name,
     state: tally(counts),
@@ -70,32 +70,18 @@ async function waitingSignals({ context, timeoutMs }: Inspection, name: string):
  * Some failures are part of the business, such as a declined card. So they are a warning for an hour, and an error only
  * while no run has completed in that time.
  */
-async function failures(inspection: Inspection, name: string, queue: QueueStatus): Promise<Symptom[]> {
-  if (queue.cancelled === 0) return [];
-  const { context, timeoutMs } = inspection;
-  if ((await new WorkflowRuns(context, name, timeoutMs).counts({ limit: 1 })).failed === 0) return [];
-  // `find()` orders runs by their start, and one that has just failed may be old. The queue orders them by their end.
-  const store = context.state(RunStores).of(name, timeoutMs);
-  const list = (state: 'completed' | 'cancelled', limit: number, cursor?: string) =>
-    store.call(() => store.port.list(store.queue, state, limit, cursor, 0));
+async function failures(inspection: Inspection, store: RunStore): Promise<Symptom[]> {
   const recentMs = (await inspection.now()) - RECENT_MS;
-  const completedMs = (await list('completed', 1)).jobs[0]?.finishedAtMs ?? 0;
-  const sinceMs = Math.min(recentMs, completedMs);
-  const failed: string[] = [];
-  let cursor: string | undefined;
-  for (const limit of PAGES) {
-    const { jobs, next } = await list('cancelled', limit, cursor);
-    const recent = jobs.filter(({ finishedAtMs = 0 }) => finishedAtMs >= sinceMs);
-    failed.push(...recent.filter(({ index }) => index?.phase === 'failed').map(({ id }) => id));
-    cursor = next;
-    if (cursor === undefined || recent.length < jobs.length || failed.length > COUNT_MAX) break;
-  }
-  const count = failed.length;
-  const latest = count === 0 ? undefined : await store.job(failed[0]!);
-  const error = latest && summaryOf(context.values, name, latest).error;
+  const { jobs } = await store.call(() => store.port.list(store.queue, 'completed', 1, undefined, 0));
+  const completedMs = jobs[0]?.finishedAtMs ?? 0;
+  const since = new Date(Math.ceil(Math.min(recentMs, completedMs)));
+  const query = queryOf({ state: 'failed', finishedSince: since });
+  const count = (await countRuns(store, query, COUNT_MAX + 1)).failed;
+  const [latest] = count === 0 ? [] : (await findPage(store, { ...query, isByFinish: true }, 1)).jobs;
+  const error = latest && summaryOf(store.context.values, store.workflow, latest).error;
   const symptoms =
     completedMs < recentMs
       ? symptom('error', 'failed', count, ['failed run', 'and no recent success'], error)
       : symptom('warning', 'failed', count, ['failed run', 'in the last hour'], error);
-  return symptoms.map((each) => ({ ...each, since: new Date(Math.ceil(sinceMs)) }));
+  return symptoms.map((each) => ({ ...each, since }));
 }

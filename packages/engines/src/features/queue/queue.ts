@@ -18,7 +18,7 @@ import { infoOf, type QueueBatchHandler, type QueueHandler, type QueueJobInfo } 
 import { BulkChange, type BulkTarget, FINISHED, QUEUED } from './management/bulk.ts';
 import { deleteJob } from './management/delete-job.ts';
 import { examplesOfJobs } from './management/failed-jobs.ts';
-import { selectionOf } from './management/keyed-jobs.ts';
+import { keyHolders, selectionOf } from './management/keyed-jobs.ts';
 import { countJobs, listJobs } from './management/listing.ts';
 import { storeKeepMs } from './management/retention.ts';
 import {
@@ -377,6 +377,11 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   /** Returns the history of the queue: its throughput, backlog, durations and errors. Default: the last hour. */
   stats(options: StatsOptions = {}): Promise<Stats> {
     return statsOf(this.#context, `queue/${this.name}`, options, this.#timeoutMs, examplesOfJobs(this.#target));
+  }
+
+  /** Returns up to `limit` of the dead letters that hold a key, latest first, without their values. @internal */
+  async keyHolders(limit: number): Promise<QueueJobInfo[]> {
+    return (await keyHolders(this.#target, limit)).map((job) => infoOf(this.#context.values, job));
   }
 
   /** Stops all workers from claiming jobs until `resume()`. Claimed jobs still run, and jobs can still be added. */

@@ -74,6 +74,7 @@ export const QUEUE: ExposedClass = exposedClass<Queue>(
     addJobs: INTERNAL,
     addJobsWithin: INTERNAL,
     workOn: INTERNAL,
+    keyHolders: INTERNAL,
   },
   SCHEDULES,
 );

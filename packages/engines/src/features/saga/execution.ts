@@ -10,7 +10,7 @@ import { ActiveSagas } from './active-sagas.ts';
 import { reportFailure } from './failure-report.ts';
 import type { HeldSlot } from './held-slot.ts';
 import { type BegunEntry, type Claim, encode, stepKeyPrefixOf } from './journal.ts';
-import { planFor } from './plan.ts';
+import { describeStep, planFor } from './plan.ts';
 import { type SagaResult, storeResult, storeStuck } from './results.ts';
 import { retain } from './retention.ts';
 import { errorAt, withHiddenError } from './saga-errors.ts';
@@ -55,7 +55,9 @@ async function runToEnd<Tx, I, R>(
   const end = await runSteps(slot, id, entries, findings);
   if (end.kind === 'reread') return execute(slot, id);
   if (end.kind === 'stuck') {
-    if (inherited !== undefined && entries.at(-1)?.kind !== 'stuck') reporter.stuck(id, end);
+    const { lastStarted } = findings;
+    if (inherited !== undefined && entries.at(-1)?.kind !== 'stuck')
+      reporter.stuck(id, end, lastStarted && describeStep(definition.name, id, begun, lastStarted));
     await storeStuck(slot, id, end);
   } else if (end.kind !== 'superseded') {
     // It is unknown whether the attempts of earlier runners used `once`.
@@ -142,6 +144,7 @@ async function runSteps<Tx, I, R>(
   const end = await runSaga(plan, kernelContext, { id: stepKeyPrefixOf(log, begun), input: begun.input }).finally(
     endTurn,
   );
+  findings.lastStarted = journalled.findLast((entry) => entry.kind === 'started');
   if (mustReread) return { kind: 'reread' };
   if (end.kind === 'completed' || end.kind === 'superseded') return end;
   const reason = journalled.findLastIndex(({ kind }) => kind === (end.kind === 'stuck' ? 'stuck' : 'turned'));

@@ -2,8 +2,10 @@ import { reasonOf } from '@quorate/patterns/base';
 import type { SagaCall, SagaDirection, SagaRecord } from '@quorate/patterns/transactions';
 import type { Context } from '../../runtime/context.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
+import type { StoredWork } from '../../runtime/handlers/work-hooks.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
 import { watchForStall } from '../../runtime/tracing/stalls.ts';
+import type { WorkFields } from '../../runtime/warnings.ts';
 
 const STEP = new Operation('saga.step');
 
@@ -91,12 +93,13 @@ export class SagaReporter {
   }
 
   /** For a saga that was taken over, and so may have no caller to receive that result. */
-  stuck(id: string, { step, direction, why, errorDetails }: Stuck): void {
+  stuck(id: string, { step, direction, why, errorDetails }: Stuck, work: StoredWork | undefined): void {
     const what = describe(step, direction);
     this.#warnOnce(
       `stuck ${what}`,
       `saga ${id} of ${this.#name} is stuck at ${what}, and waits for retry(): ${why}`,
       errorDetails,
+      work && this.#context.hooks.fieldsOf(work, 'stuck'),
     );
   }
 
@@ -108,8 +111,8 @@ export class SagaReporter {
     this.#warnOnce(stepList, message);
   }
 
-  #warnOnce(key: string, message: string, error?: unknown): void {
-    this.#context.warnings.once('QUORATE_SAGA', message + OTHERS, { key, scope: this, error });
+  #warnOnce(key: string, message: string, error?: unknown, work?: WorkFields): void {
+    this.#context.warnings.once('QUORATE_SAGA', message + OTHERS, { key, scope: this, error, work });
   }
 }
 

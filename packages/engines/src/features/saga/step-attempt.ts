@@ -1,7 +1,7 @@
 /** One call of a step or compensation, with the `signal` and the `once` that it receives. */
 
 import { ANY, fieldOf, offAbort, onAbort, rejects } from '@quorate/patterns/base';
-import type { SagaDirection } from '@quorate/patterns/transactions';
+import type { SagaDirection, SagaRecord } from '@quorate/patterns/transactions';
 import { retry } from '../../runtime/async/retry.ts';
 import { settle } from '../../runtime/async/settled.ts';
 import type { Context } from '../../runtime/context.ts';
@@ -32,6 +32,8 @@ export const onceRecordOf = (key: string): string => recordName(onceKeyOf(key));
 
 /** What the attempts of one saga and its execution tell each other, beyond what passes through the kernel. */
 export interface StepFindings {
+  /** The saga's last attempt, once its steps have ended. */
+  lastStarted?: (SagaRecord<unknown, unknown> & { readonly kind: 'started' }) | undefined;
   /** The idempotency keys of the attempts that have used `once`. */
   readonly onceKeys: Set<string>;
   /** What the last failed attempt threw. */

@@ -250,12 +250,14 @@ class Timers {
     // The health monitor reports outages.
     if (isOutage(error) || isTransient(error)) return retryAfter(record === undefined ? 0 : waitedMs, SOON_MS);
     const message = `schedule ${turn.id} of ${this.#target.subject} cannot start, and keeps trying: ${reasonOf(error)}`;
-    warnings.once('QUORATE_QUEUE', message, { key: `schedule ${this.#target.queue} ${reasonOf(error)}`, error });
+    const context = record?.definition.context;
+    const work = { kind: 'schedule', name: this.#target.name, id: turn.id, attempt: 1, context } as const;
+    const key = `schedule ${this.#target.queue} ${reasonOf(error)}`;
+    warnings.once('QUORATE_QUEUE', message, { key, error, work: hooks.fieldsOf(work, 'stuck') });
     this.#failing.failed(turn.id, reasonOf(error));
     // The record keeps its error until a time has been handled, so further attempts are not reported.
     if (record !== undefined && record.error === undefined) {
-      const { context } = record.definition;
-      hooks.failed({ kind: 'schedule', name: this.#target.name, id: turn.id, attempt: 1, context }, 'stuck', error);
+      hooks.failed(work, 'stuck', error);
     }
     const text = values.encodeText(errorText(error));
     const note: Change = (found) => (found?.timer === turn.held.job.id ? { ...found, error: text } : found);

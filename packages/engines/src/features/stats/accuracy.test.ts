@@ -87,3 +87,38 @@ test('the backlog is measured while all jobs hang', async () => {
   const { points } = await mail.stats({ since: new Date(START) });
   expect(points.map(({ backlog }) => backlog)).toEqual([9, 19, 29, 39, undefined]);
 });
+
+test('producers measure the backlog while no worker runs', async () => {
+  const events = shared.stream('events');
+  await box.result(events.seek('mail', 'latest'));
+  await shared.queue('mail').addMany(jobs(3, word));
+  await shared.workflow('orders', async () => {}).start('a');
+  await box.result(events.append([1, 2].map((body) => ({ key: 'a', body }))));
+  await box.advance(MINUTE_MS);
+  expect((await box.instance().admin.stats()).map(({ name, total }) => [name, total.backlog])).toEqual([
+    ['mail', 3],
+    ['events', 2],
+    ['orders', 1],
+  ]);
+});
+
+test('every run that begins is counted, however it begins', async () => {
+  const digests = shared.workflow('digests', async (wf) => {
+    await wf.receive('item', { timeoutMs: 1000 });
+    await wf.sleep('send', 1000);
+  });
+  const parents = shared.workflow('parents', (wf) => wf.child('child', digests, undefined));
+  const events = shared.stream('events');
+  digests.on(events, () => ({ start: 'triggered' }), { from: 'earliest' });
+  for (const each of [digests, parents]) each.work();
+  await digests.start('plain');
+  await parents.start('parent');
+  await box.result(events.append([{ key: 'a', body: 0 }]));
+  await digests.schedules.put('hourly', { everyMs: HOUR_MS });
+  // A signal starts a run, another is left for the next run, and a third replaces that one after its end.
+  for (const delayMs of [500, 10_000, HOUR_MS]) {
+    await box.result(digests.signal('ann', 'item', 0, { startWith: null }));
+    await box.advance(delayMs);
+  }
+  expect((await digests.stats({ since: new Date(START) })).total).toMatchObject({ added: 7, completed: 7 });
+});

@@ -158,6 +158,20 @@ test('runs are found, counted and redriven by their last error', async () => {
   expect(await orders.counts()).toMatchObject({ failed: 1, completed: 3 });
 });
 
+test('the dead letters of a consumer group are browsed by their error', async () => {
+  const events = shared.stream<string>('events');
+  events.consume('mail', ({ body }) => Promise.reject(permanent(body)), { whenPoisoned: 'skip' });
+  await box.result(events.append(['full', 'gone', 'gone', 'full', 'full'].map((body) => ({ key: 'a', body }))));
+  await box.advance(10_000);
+  const options = { errorGroup: idOf('full'), limit: 2 };
+  const first = await events.deadLetters('mail').browse(options);
+  const second = await events.deadLetters('mail').browse({ ...options, from: first.next });
+  expect([first, second].map(({ events, next }) => [events.map(({ position }) => position), next])).toEqual([
+    [[1, 4], 5],
+    [[5], undefined],
+  ]);
+});
+
 test('a stuck run is in the group under which the statistics count it', async () => {
   const definition = (name: string) => (wf: { sleep(name: string, ms: number): Promise<void> }) => wf.sleep(name, 5000);
   const before = box.instance(QUIET);

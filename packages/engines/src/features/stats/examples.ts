@@ -4,7 +4,7 @@ import { errorGroupOf } from './error-groups.ts';
 import type { StatsError } from './types.ts';
 
 /** How many of the latest failures are searched for a group whose latest occurrence is no longer kept. */
-export const EXAMPLES_SEARCHED = 100;
+export const EXAMPLES_SEARCHED = 10;
 
 /** An error of a job, run or event that is kept. */
 export interface KeptError {

@@ -67,7 +67,7 @@ export class Meter {
   /** @param ids The stored ids of new jobs or runs. */
   addedJobs(ids: readonly string[], isInTransaction: boolean): void {
     if (ids.length === 0) return;
-    if (isInTransaction) return this.#recorder.addUncommitted(this.#subject, ids);
+    if (isInTransaction) return this.#recorder.addUncommitted(this.#subject, ids, this.#probe);
     this.#recorder.uncommitted.forget(this.#subject, ids);
     this.tally().added += ids.length;
   }

@@ -69,7 +69,7 @@ export class Recorder {
   readonly #context: Context<unknown>;
   readonly #records: RecordStore;
   #open = new Map<Subject, Series>();
-  /** For the subjects on which this process has worked since its last report. */
+  /** For the subjects on which this process has worked, or to which it has added work, since its last report. */
   #probes = new Map<Subject, BacklogProbe>();
   #counters = new Map<Subject, { readonly count: AddedCounter; readonly at: Instant }>();
   /**
@@ -119,7 +119,8 @@ export class Recorder {
   }
 
   /** Notes jobs or runs that count if their transaction commits. */
-  addUncommitted(subject: Subject, ids: readonly string[]): void {
+  addUncommitted(subject: Subject, ids: readonly string[], probe: BacklogProbe | undefined): void {
+    if (probe !== undefined) this.#probes.set(subject, probe);
     this.uncommitted.add(subject, ids);
     this.#schedule();
     // The caller's transaction may be synchronous, and is still open.

@@ -50,7 +50,7 @@ function withPut(
   return own;
 }
 
-test('each minute has its own figures, and a backlog that nobody has measured is a gap', async () => {
+test('each minute has its own figures, and the backlog of a minute without activity is a gap', async () => {
   const mail = shared.queue('mail');
   await mail.addMany([1, 2, 3].map((data) => ({ data })));
   await box.advance(2 * MINUTE_MS);
@@ -62,7 +62,7 @@ test('each minute has its own figures, and a backlog that nobody has measured is
     .queue('mail')
     .stats({ since: new Date(START) });
   expect(points.map(({ added, completed, backlog }) => [added, completed, backlog])).toEqual([
-    [3, 0, undefined],
+    [3, 0, 3],
     [0, 0, undefined],
     [1, 1, 2],
     [0, 2, 0],

@@ -72,8 +72,8 @@ export interface StatsFigures {
   /** Jobs and events that were given up, runs that have failed or become stuck, or steps that have failed finally. */
   readonly failed: number;
   /**
-   * The most jobs or runs that were due and waiting, or the greatest lag of a group. Busy processes measure it once a
-   * minute, and count up to 100,000 jobs or runs. Undefined if none has measured it.
+   * The most jobs or runs that were due and waiting, or the greatest lag of a group. Busy workers and producers measure
+   * it once a minute, and count up to 100,000 jobs or runs. Undefined if none has measured it.
    */
   readonly backlog: number | undefined;
   /**

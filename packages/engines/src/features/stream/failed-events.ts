@@ -1,9 +1,12 @@
 /** Finds examples for the errors in a stream's statistics. */
-import { EXAMPLES_SEARCHED, type ExampleSource } from '../stats/examples.ts';
+import type { ExampleSource } from '../stats/examples.ts';
 import { browse } from './reading/browse.ts';
 import { blockedOf, statusOf } from './status.ts';
 import { Handles } from './storage/handle.ts';
 import type { Log } from './storage/log.ts';
+
+/** The statistics do not name the dead letter in which an error has last occurred. */
+const LETTERS_SEARCHED = 100;
 
 /** An error is stored with the partition that its event blocks, or with the event's dead letter. */
 export function examplesOfEvents<Tx>(log: Log<Tx>): ExampleSource {
@@ -14,7 +17,7 @@ export function examplesOfEvents<Tx>(log: Log<Tx>): ExampleSource {
       for (const { errorDetails: error, event } of isBlocked ? await blockedOf(log, part) : [])
         if (error !== undefined && event !== undefined) yield { error, id: event.id, part };
       const letters = log.context.state(Handles<Tx>).deadLetters(log, part).log;
-      for (const { failure, id } of (await browse(letters, { reverse: true, limit: EXAMPLES_SEARCHED })).events)
+      for (const { failure, id } of (await browse(letters, { reverse: true, limit: LETTERS_SEARCHED })).events)
         if (failure?.errorDetails !== undefined) yield { error: failure.errorDetails, id, part };
     }
   };

@@ -38,7 +38,7 @@ export const STREAM: ExposedClass = exposedClass<Stream>(
     consumeBatches: throws(ANY, ANY, CONSUME),
     read: throws(READ),
     inspect: throws(READ),
-    browse: rejects({ key: FILTER, from: true, reverse: true, limit: true }),
+    browse: rejects({ key: FILTER, errorGroup: FILTER, from: true, reverse: true, limit: true }),
     seek: inSteps(rejects(ANY, ANY, { skipUnhandled: true })),
     seekPlan: rejects(ANY, ANY),
     groups: rejects(),

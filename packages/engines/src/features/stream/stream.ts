@@ -13,10 +13,10 @@ import { Operation } from '../../runtime/tracing/operation.ts';
 import { checkFunction, checkInteger } from '../../runtime/validation/arguments.ts';
 import { refuseReserved } from '../../runtime/validation/reserved-names.ts';
 import { type QueueSchema, validated, validateSynchronously } from '../queue-jobs/schema.ts';
-import { Meter } from '../stats/meter.ts';
+import type { Meter } from '../stats/meter.ts';
 import { partOf, statsOf } from '../stats/stats.ts';
 import type { Stats, StreamStatsOptions } from '../stats/types.ts';
-import { countAdded, forgetAdded } from './added-events.ts';
+import { forgetAdded } from './added-events.ts';
 import type { ConsumerConfig } from './consuming/batch.ts';
 import { Consumer } from './consuming/consumer.ts';
 import { meterOfGroup } from './consuming/group-stats.ts';
@@ -105,7 +105,7 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
     this.#context = handle.log.context;
     this.#handle = handle;
     this.#schema = schema;
-    this.#meter = Meter.of(this.#context, `stream/${this.name}`)?.countingWith((at) => countAdded(handle.log, at));
+    this.#meter = meterOfGroup(handle.log, null);
   }
 
   /**

@@ -2,6 +2,7 @@ import { Registry } from 'prom-client';
 import { expect, test, vi } from 'vitest';
 import { simulated } from '../../features/queue/queue.fixture.ts';
 import { sleep } from '../../runtime/async/time.ts';
+import { sandbox } from '../../testing/sandbox.ts';
 import { measureQueues } from './queues.ts';
 
 const samples = async (registry: Registry): Promise<string[]> =>
@@ -38,4 +39,21 @@ test('a scrape reads the depth and the age of queues once, and survives an outag
   expect(() => measureQueues(registry, source)).toThrow('already called');
   measuring[Symbol.dispose]();
   expect(await samples(registry)).toEqual([]);
+});
+
+test('an empty queue that has a worker exports zeros', async () => {
+  await using box = sandbox();
+  box
+    .instance()
+    .queue('mail')
+    .work(() => {});
+  await box.advance(5000);
+  const registry = new Registry();
+  measureQueues(registry, box.instance());
+  expect(await box.result(samples(registry))).toEqual(
+    expect.arrayContaining([
+      'quorate_queue_jobs{queue="mail",state="waiting"} 0',
+      'quorate_queue_oldest_waiting_seconds{queue="mail"} 0',
+    ]),
+  );
 });

@@ -7,7 +7,7 @@ import type { Shutdown } from '../shutdown.ts';
 import { boundOption } from '../validation/arguments.ts';
 import { EncodedValue } from '../values/codec.ts';
 import type { Values } from '../values/values.ts';
-import type { Warnings } from '../warnings.ts';
+import type { Warnings, WorkFields } from '../warnings.ts';
 import { CALLER, type Caller, NO_CALLER, type OnBehalf } from './caller.ts';
 import type { FailedWork, Work, WorkContext, WorkOptions } from './work.ts';
 
@@ -114,22 +114,28 @@ export class WorkHooks {
     return await result;
   }
 
+  /** Describes failed work for `onFailed` and for warnings. Never throws: the failure may be that of the codec. */
+  fieldsOf({ items: _items, ...stored }: StoredWork, state?: FailedWork['state']): WorkFields {
+    const context = this.#services.values.inspect(stored.context) as WorkContext | undefined;
+    const isReadable = context !== undefined && !(context instanceof EncodedValue);
+    return { ...stored, context: isReadable ? context : {}, ...(state !== undefined && { state }) };
+  }
+
   /** Calls the option `onFailed` without an async context. Never throws. `close()` waits for it. */
   failed(stored: Omit<StoredWork, 'items'>, state: FailedWork['state'], error: unknown): void {
     const onFailed = this.#onFailed;
     if (onFailed === undefined) return;
-    const { values, warnings } = this.#services;
-    const report = (): unknown => {
-      // The failure must be reported even if it is that of the codec.
-      const context = values.inspect(stored.context) as WorkContext | undefined;
-      const isReadable = context !== undefined && !(context instanceof EncodedValue);
-      return onFailed({ ...stored, context: isReadable ? context : {}, state, error });
-    };
+    const { warnings } = this.#services;
+    const report = (): unknown => onFailed({ ...this.fieldsOf(stored), state, error });
     this.#reports.add(report);
     void withoutAsyncContext(promiseOf, report)
       .catch((problem: unknown) => {
         const message = `onFailed failed for ${subjectOf(stored)}: ${reasonOf(problem)}`;
-        warnings.once('QUORATE_LISTENER', message, { key: `onFailed ${reasonOf(problem)}`, error: problem });
+        warnings.once('QUORATE_LISTENER', message, {
+          key: `onFailed ${reasonOf(problem)}`,
+          error: problem,
+          work: this.fieldsOf(stored, state),
+        });
       })
       .finally(() => this.#reports.delete(report));
   }

@@ -102,14 +102,14 @@ export async function listJobs(
   limit: number,
   cursor: string | undefined,
   valueMaxBytes: number | undefined,
-  { sinceMs, untilMs, isEarliestFirst }: FinishRange = {},
+  { sinceMs, untilMs, isEarliestFirst, holdsKey }: FinishRange = {},
 ): ReturnType<QueueStore['list']> {
   const stages = stagesOf(state);
   const [, cursorStage, place, dueAt, seq] = CURSOR.exec(cursor ?? '') ?? [];
   const first = cursor === undefined ? 0 : stages.indexOf(cursorStage as JobStage);
   if (first < 0) throw invalidCursor(cursor);
   const [beyond, direction] = isFinished(state) && isEarliestFirst !== true ? ['<', 'desc'] : ['>', 'asc'];
-  const period = finished('>=', sinceMs) + finished('<', untilMs);
+  const period = finished('>=', sinceMs) + finished('<', untilMs) + (holdsKey ? ' and turn is not null' : '');
   // The columns are compared separately, because MySQL and MariaDB do not turn a row comparison into an index range.
   const afterCursor = `and (place ${beyond} ${place} or (place = ${place} and
 (due_at ${beyond} ${dueAt} or (due_at = ${dueAt} and seq ${beyond} ${seq}))))`;

@@ -77,11 +77,12 @@ export class ReadingStatements {
     state: QueueJobState,
     cursorState: string | undefined,
     valueMaxBytes: number | undefined,
-    { sinceMs, untilMs, isEarliestFirst }: FinishRange = {},
+    { sinceMs, untilMs, isEarliestFirst, holdsKey }: FinishRange = {},
   ): string {
     const isReversed = isFinished(state) && isEarliestFirst !== true;
     const beyond = isReversed ? '<' : '>';
-    const period = finished('>=', sinceMs) + finished('<', untilMs);
+    const period =
+      finished('>=', sinceMs) + finished('<', untilMs) + (holdsKey ? ' and keeps_slot and key is not null' : '');
     const position = '$4::text::timestamptz, $5::bigint';
     // A row comparison bounds an index scan only if it starts at the first column that is not fixed. The rank varies
     // only in the stored state `waiting`, and is 0 in the others.

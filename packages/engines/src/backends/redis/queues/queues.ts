@@ -289,6 +289,7 @@ export class RedisQueues implements QueueStore {
       isDue: state === 'waiting',
       isLatestFirst: isFinished(state) && range?.isEarliestFirst !== true,
       ...scripts.scoresOf(range),
+      holdsKey: range?.holdsKey,
       limit,
       valueMaxBytes,
       after: cursor && { score, ref },

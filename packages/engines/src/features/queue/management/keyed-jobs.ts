@@ -101,10 +101,11 @@ export async function inKeyOrder(
 export async function* pagesOf(
   { name, store, request }: Target,
   state: QueueJobState,
+  range?: FinishRange,
 ): AsyncGenerator<Awaited<ReturnType<QueueStore['list']>>> {
   let cursor: string | undefined;
   do {
-    const page = await request(() => store.list(name, state, SCAN_PAGE, cursor, 0));
+    const page = await request(() => store.list(name, state, SCAN_PAGE, cursor, 0, range));
     yield page;
     cursor = page.next;
   } while (cursor !== undefined);
@@ -120,11 +121,17 @@ export async function hasJobsToWaitFor(target: Target): Promise<boolean> {
   return delayed + running > 0 || dead === 0 || !(await areAllHeld(target));
 }
 
+/** Returns up to `limit` of the dead letters that hold an ordered key, latest first, however many others there are. */
+export async function keyHolders(target: Target, limit: number): Promise<StoredQueueJob[]> {
+  const holders: StoredQueueJob[] = [];
+  for await (const { jobs } of pagesOf(target, 'dead', { holdsKey: true }))
+    if (holders.push(...jobs.filter(({ holdsKey }) => holdsKey)) >= limit) break;
+  return holders.slice(0, limit);
+}
+
 /** Whether every waiting job is blocked by a dead letter that holds its ordered key. */
 async function areAllHeld(target: Target): Promise<boolean> {
-  const held = new Set<string | undefined>();
-  for await (const { jobs } of pagesOf(target, 'dead'))
-    for (const { key, holdsKey } of jobs) if (holdsKey) held.add(key);
+  const held = new Set((await keyHolders(target, Number.POSITIVE_INFINITY)).map(({ key }) => key));
   if (held.size === 0) return false;
   for await (const { jobs } of pagesOf(target, 'waiting')) if (jobs.some(({ key }) => !held.has(key))) return false;
   return true;

@@ -14,7 +14,7 @@ import { noTransactions } from '../../queue-jobs/store.ts';
 import { type RequestedJob, UsedJobIds } from '../../queue-jobs/used-ids.ts';
 import { Meter } from '../../stats/meter.ts';
 import { PAGE_MAX } from '../management/bulk.ts';
-import { subjectOfQueue } from '../worker/job-stats.ts';
+import { countWaiting, subjectOfQueue } from '../worker/job-stats.ts';
 import type { Intake } from './intake.ts';
 
 const ADD = new Operation('queue.add');
@@ -39,7 +39,7 @@ export class Producer<Tx> {
     this.usedIds = new UsedJobIds(options.context.values, options.name);
     // Only ordinary queues count their added jobs here. A workflow records the statistics of its runs itself.
     const subject = subjectOfQueue(options.name);
-    this.#meter = subject?.startsWith('queue/') ? Meter.of(options.context, subject) : undefined;
+    this.#meter = subject?.startsWith('queue/') ? Meter.of(options.context, subject, null, countWaiting) : undefined;
   }
 
   /**

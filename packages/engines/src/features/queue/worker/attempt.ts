@@ -64,6 +64,7 @@ export type HeldJob = Pick<
   | 'onInterrupt'
   | 'prepareTransaction'
   | 'caller'
+  | 'describe'
   | 'history'
   | 'recordWait'
 >;
@@ -325,7 +326,11 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
     });
     if (decision.kind === 'give-up') return this.#deadLetter(text, error);
     const message = `job ${this.id} of queue ${name} failed and will be retried: ${text}`;
-    context.warnings.once('QUORATE_QUEUE', message, { key: `retry ${name} ${text}`, error });
+    context.warnings.once('QUORATE_QUEUE', message, {
+      key: `retry ${name} ${text}`,
+      error,
+      work: context.hooks.fieldsOf(this.describe()),
+    });
     return { kind: 'retry', error: context.values.encodeText(text), delayMs: decision.delayMs };
   }
 
@@ -345,7 +350,14 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
 
   #deadLetter(error: string, thrown?: unknown): QueueOutcome {
     const { context, name } = this.config;
-    context.warnings.emit('QUORATE_QUEUE', `job ${this.id} of queue ${name} is being dead-lettered: ${error}`, thrown);
+    const work = this.describe();
+    const message = `job ${this.id} of queue ${name} is being dead-lettered: ${error}`;
+    context.warnings.emit(
+      'QUORATE_QUEUE',
+      message,
+      thrown,
+      context.hooks.fieldsOf(work, work.kind === 'queue' ? 'dead' : 'stuck'),
+    );
     return { kind: 'fail', error: context.values.encodeText(error) };
   }
 

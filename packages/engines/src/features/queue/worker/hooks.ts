@@ -68,7 +68,11 @@ export class Hooks<Tx> {
       .catch((error: unknown) => {
         const { context, name } = this.#config;
         const message = `a hook for job ${attempt.id} of queue ${name} failed: ${reasonOf(error)}`;
-        context.warnings.once('QUORATE_QUEUE', message, { key: `hook ${name} ${reasonOf(error)}`, error });
+        context.warnings.once('QUORATE_QUEUE', message, {
+          key: `hook ${name} ${reasonOf(error)}`,
+          error,
+          work: context.hooks.fieldsOf(attempt.describe()),
+        });
       })
       .finally(() => {
         this.running.delete(attempt);

@@ -16,6 +16,7 @@ import { FINAL_ERROR, STORED_ERROR, type WithFinalError } from './hooks.ts';
 
 /** The backlog is counted only up to this number, because counting takes time in proportion to the count. */
 const BACKLOG_MAX = 100_000;
+const OTHER_STATES = { delayed: 1, running: 1, completed: 1, dead: 1, cancelled: 1 };
 /**
  * The period for which a failure is reported to operators as a problem. If retention deletes a failed job sooner, the
  * statistics count the failure as `discarded`.
@@ -49,9 +50,9 @@ export function subjectOfQueue(name: string): Subject | undefined {
  * each. A longer queue is expensive to count, so only one process counts it in each minute. The other processes omit it
  * from their result.
  */
-const countWaiting: BacklogProbe = async (context, subjects) => {
+export const countWaiting: BacklogProbe = async (context, subjects) => {
   const count = async (subject: Subject, limit: number): Promise<number> => {
-    const counts = () => queueStoreOf(context).counts(queueOfSubject(subject), limit);
+    const counts = () => queueStoreOf(context).counts(queueOfSubject(subject), limit, OTHER_STATES);
     return (await withTimeout(context.env, REQUEST_TIMEOUT_MS, 'counting jobs', counts)).waiting;
   };
   const short = await readEach(subjects, (subject) => count(subject, MERGED_COUNT_MAX));

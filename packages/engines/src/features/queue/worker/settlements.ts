@@ -62,5 +62,5 @@ export function warnOfRejected<Tx>(
     ) ?? [];
   if (late === undefined) return;
   const message = `job ${late.id} of queue ${name} ended after its claim had expired, so it may run twice: raise ttlMs if handlers block the event loop`;
-  context.warnings.emit('QUORATE_QUEUE', message);
+  context.warnings.emit('QUORATE_QUEUE', message, undefined, context.hooks.fieldsOf(late.describe()));
 }

@@ -59,7 +59,11 @@ export class Failures<Tx> {
     const failure = this.#failureOf(error);
     const message = `${this.#subject} has failed at position ${events[0]!.position} and will retry: ${failure.message}`;
     const key = `retry ${this.#config.group} ${log.name} ${failure.message}`;
-    log.context.warnings.once('QUORATE_STREAM', message, { key, error });
+    log.context.warnings.once('QUORATE_STREAM', message, {
+      key,
+      error,
+      work: log.context.hooks.fieldsOf(describeEvents(this.#config, events, failures)),
+    });
     const delayMs = decision.kind === 'retry' ? decision.delayMs : 0;
     this.#config.meter?.failure({
       outcome: 'retried',
@@ -89,8 +93,7 @@ export class Failures<Tx> {
       return { ...cursor, error: this.#stored(failure), retryAtMs: this.#nowMs() + settings.defaultDelayMs(1) };
     }
     const message = `${this.#subject} has dead-lettered the event at position ${event.position}: ${failure.message}`;
-    log.context.warnings.emit('QUORATE_STREAM', message, error);
-    this.#report(cursor, event, 'dead', error);
+    this.#report(cursor, event, 'dead', error, message);
     return movedTo({ ...cursor, error: this.#stored(failure) }, event.offset);
   }
 
@@ -102,8 +105,7 @@ export class Failures<Tx> {
   stop(cursor: Cursor, event: StoredStreamEvent | undefined, error: unknown): Cursor {
     const failure = this.#failureOf(error);
     const message = `${this.#subject} has stopped partition ${this.#partition} until redrive() or skip(): ${failure.message}`;
-    this.#config.log.context.warnings.emit('QUORATE_STREAM', message, error);
-    this.#report(cursor, event, 'stuck', error);
+    this.#report(cursor, event, 'stuck', error, message);
     return { ...cursor, error: this.#stored(failure), isStopped: true };
   }
 
@@ -120,11 +122,19 @@ export class Failures<Tx> {
     this.#config.log.context.warnings.once('QUORATE_STREAM', `${this.#subject} keeps retrying: ${reasonOf(error)}`);
   }
 
-  #report(cursor: Cursor, event: StoredStreamEvent | undefined, state: 'dead' | 'stuck', error: unknown): void {
+  #report(
+    cursor: Cursor,
+    event: StoredStreamEvent | undefined,
+    state: 'dead' | 'stuck',
+    error: unknown,
+    message: string,
+  ): void {
+    const { hooks, warnings } = this.#config.log.context;
     const attempt = Math.max(1, (cursor.failures ?? 0) + (cursor.crashes ?? 0));
     const work = describeEvents(this.#config, event === undefined ? [] : [event], attempt);
     this.#config.meter?.failure({ outcome: 'failed', error: errorDetailsOf(error), attempt });
-    this.#config.log.context.hooks.failed(work, state, error);
+    warnings.emit('QUORATE_STREAM', message, error, hooks.fieldsOf(work, state));
+    hooks.failed(work, state, error);
   }
 
   get #subject(): string {

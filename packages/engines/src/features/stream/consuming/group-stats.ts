@@ -15,5 +15,6 @@ const measureLag: BacklogProbe = async (context, subjects) => {
   );
 };
 
-export const meterOfGroup = <Tx>(log: Log<Tx>, group: string): Meter | undefined =>
+/** @param group Null for the meter of the stream's producers. */
+export const meterOfGroup = <Tx>(log: Log<Tx>, group: string | null): Meter | undefined =>
   Meter.of(log.context, `${PREFIX}${log.name}`, group, measureLag)?.countingWith((at) => countAdded(log, at));

@@ -2,15 +2,22 @@
 import { STREAM_PAGE_MAX } from '../../../ports/stream-store.ts';
 import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import { checkInteger, checkName } from '../../../runtime/validation/arguments.ts';
+import { checkErrorGroup, isInErrorGroup } from '../../stats/error-groups.ts';
 import { inspectedEvent, type StreamEvent } from '../events.ts';
 import { checkBoolean } from '../options.ts';
 import type { Log } from '../storage/log.ts';
 import { eventsAt, positionBefore, positionsOfKey } from '../storage/search.ts';
 
+const LIMIT_DEFAULT = 100;
+/** A search for a group of errors that has found some events ends after reading this many pages. */
+const SEARCHED_PAGES_MAX = 16;
+
 /** Options of {@link Stream.browse}. */
 export interface StreamBrowseOptions {
   /** Returns only the events of this key. */
   readonly key?: string;
+  /** Returns only the dead letters whose error is in this group: an `id` from the `errors` of `stats()`. */
+  readonly errorGroup?: string;
   /** The position or time at which the page starts, inclusive. Default: the first event, or with `reverse` the last. */
   readonly from?: number | Date | undefined;
   /** Goes from newer to older events. Default false. */
@@ -28,9 +35,26 @@ export interface StreamPage {
 }
 
 export async function browse<Tx>(log: Log<Tx>, options: StreamBrowseOptions): Promise<StreamPage> {
+  const errorGroup = checkErrorGroup(options.errorGroup);
+  let page = await readPage(log, options);
+  if (errorGroup === undefined) return page;
+  const found: StreamEvent[] = [];
+  for (let pages = 1; ; pages++) {
+    for (const event of page.events) {
+      if (!isInErrorGroup(log.context.values, event.failure?.errorDetails, errorGroup)) continue;
+      if (found.length === (options.limit ?? LIMIT_DEFAULT)) return { events: found, next: event.position };
+      found.push(event);
+    }
+    if (page.next === undefined || (found.length > 0 && pages >= SEARCHED_PAGES_MAX))
+      return { events: found, next: page.next };
+    page = await readPage(log, { ...options, from: page.next, limit: STREAM_PAGE_MAX });
+  }
+}
+
+async function readPage<Tx>(log: Log<Tx>, options: StreamBrowseOptions): Promise<StreamPage> {
   const { key, from } = options;
   const isReversed = checkBoolean('reverse', options.reverse ?? false);
-  const limit = checkInteger('limit', options.limit ?? 100, 1, STREAM_PAGE_MAX);
+  const limit = checkInteger('limit', options.limit ?? LIMIT_DEFAULT, 1, STREAM_PAGE_MAX);
   if (key !== undefined) checkName(key, 'key');
   if (typeof from === 'number') checkInteger('from', from, 0);
   else if (from !== undefined && !Number.isFinite(from?.getTime?.()))

@@ -107,6 +107,8 @@ export class Activation implements ExecutingRun {
     this.children = new Children(this);
   }
 
+  readonly describe: HeldJob['describe'] = () => this.#claim.describe();
+
   get caller(): HeldJob['caller'] {
     return this.#claim.caller;
   }

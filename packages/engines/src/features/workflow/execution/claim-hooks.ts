@@ -34,11 +34,12 @@ export async function runClaim(
 
 async function around(
   definition: Definition,
-  { job, caller }: HeldJob,
+  claim: HeldJob,
   id: string,
   activate: () => Promise<Outcome>,
 ): Promise<Outcome> {
   const { context, name } = definition;
+  const { job, caller } = claim;
   let ended: { readonly outcome: Outcome } | undefined;
   try {
     await context.hooks.around(
@@ -49,7 +50,7 @@ async function around(
       },
     );
   } catch (error) {
-    if (ended === undefined) return callbackOutcome({ definition, id }, job, error);
+    if (ended === undefined) return callbackOutcome({ definition, id, describe: () => claim.describe() }, job, error);
     // The hook has thrown after the run was executed. The run's outcome stands, because a retry would replay the same
     // journal and reach the same outcome. So the hook's own error only causes a warning.
     if (error !== ended.outcome?.[FINAL_ERROR])

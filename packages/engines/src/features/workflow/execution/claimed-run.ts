@@ -1,3 +1,4 @@
+import type { StoredWork } from '../../../runtime/handlers/work-hooks.ts';
 import type { Definition } from '../options.ts';
 import type { RunData } from '../storage/format.ts';
 import type { RunStore } from '../storage/run-store.ts';
@@ -16,6 +17,8 @@ export interface ClaimedRun {
   readonly listsAtClaim: ListsAtClaim;
   /** Whether this worker has stopped executing the run. Nothing more is written then. */
   readonly isOver: boolean;
+  /** Describes this claim of the run for warnings. */
+  readonly describe: () => StoredWork;
   /** Ends the activation if its claim may have expired, as after a pause of the process. */
   checkClaim(): void;
   /** Keeps the renewals of the claim from conflicting with a transaction that is about to begin. */

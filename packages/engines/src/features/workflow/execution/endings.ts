@@ -28,10 +28,10 @@ const CALLBACK_DELAY_MAX_MS = 300_000;
 const POSTPONED_MIN_MS = 1000;
 const POSTPONED_MAX_MS = 60_000;
 
-type Run = Pick<ClaimedRun, 'definition' | 'id'>;
+type Run = Pick<ClaimedRun, 'definition' | 'id' | 'describe'>;
 
 export function finishedOutcome(
-  { definition: { context, name }, id }: Run,
+  { definition: { context, name }, id, describe }: Run,
   { outcome, isCancelled }: { readonly outcome: Outcome; readonly isCancelled: boolean },
 ): QueueOutcome & { readonly kind: 'complete' } & WithFinalError {
   const error = outcome.kind === 'failed' ? outcome.error : undefined;
@@ -43,7 +43,11 @@ export function finishedOutcome(
     return { kind: 'complete', result: context.values.encodeResult('the result', outcome.value, JOB_MAX_BYTES) };
   if (!isCancelled) {
     const message = `run ${id} of workflow ${name} has failed: ${outcome.error.message}`;
-    context.warnings.once('QUORATE_WORKFLOW', message, { key: `failed ${name} ${outcome.error.message}`, error });
+    context.warnings.once('QUORATE_WORKFLOW', message, {
+      key: `failed ${name} ${outcome.error.message}`,
+      error,
+      work: context.hooks.fieldsOf(describe(), 'failed'),
+    });
   }
   const failure: RunFailure = { state: isCancelled ? 'cancelled' : 'failed', error: outcome.error };
   const ended = { kind: 'complete', result: failureText(context.values, failure), isAbandoned: true } as const;
@@ -52,12 +56,12 @@ export function finishedOutcome(
 }
 
 export function stuckOutcome(
-  { definition: { context, name }, id }: Run,
+  { definition: { context, name }, id, describe }: Run,
   defect: Defect,
 ): QueueOutcome & WithFinalError {
   const text = truncate(describeDefect(defect), ERROR_MAX_LENGTH);
   const message = `run ${id} of workflow ${name} is stuck until it is redriven: ${text}`;
-  context.warnings.emit('QUORATE_WORKFLOW', message, defect.error);
+  context.warnings.emit('QUORATE_WORKFLOW', message, defect.error, context.hooks.fieldsOf(describe(), 'stuck'));
   const error = new EngineError('invalid-argument', message, { cause: defect.error && errorFromDetails(defect.error) });
   if (STUCK.isObserved) STUCK.begin({ engine: context.backend.name, name, id })(error);
   const original = defect.error === undefined ? error : originalOf(defect.error);
@@ -75,11 +79,15 @@ export function stuckOutcome(
  * that the run has already waited.
  */
 export function postponedOutcome(
-  { definition: { context, name }, id, journal }: Run & { readonly journal: Journal },
+  { definition: { context, name }, id, describe, journal }: Run & { readonly journal: Journal },
   { message: why, cause: error }: Postponed,
 ): QueueOutcome {
   const message = `run ${id} of workflow ${name} waits until it can write to its child or parent: ${why}`;
-  context.warnings.once('QUORATE_WORKFLOW', message, { key: `postponed ${name} ${why}`, error });
+  context.warnings.once('QUORATE_WORKFLOW', message, {
+    key: `postponed ${name} ${why}`,
+    error,
+    work: context.hooks.fieldsOf(describe()),
+  });
   const waitedMs = context.serverClock.now() - (journal.progressAtMs ?? Number.POSITIVE_INFINITY);
   const delayMs = Math.ceil(Math.min(Math.max(POSTPONED_MIN_MS, waitedMs / 4), POSTPONED_MAX_MS));
   return { kind: 'release', delayMs, yieldsSlot: true, follows: journal.follows };
@@ -94,7 +102,11 @@ export function callbackOutcome(run: Run, { attempt, crashes }: ClaimedQueueJob,
   const [failures, why] = [attempt - crashes, truncate(reasonOf(error), ERROR_MAX_LENGTH)];
   if (failures >= CALLBACK_ATTEMPTS_MAX) return stuckOutcome(run, { why, error: detailsOfThrown(error) });
   const message = `run ${run.id} of workflow ${name} will be retried: ${why}`;
-  context.warnings.once('QUORATE_WORKFLOW', message, { key: `callback ${name} ${why}`, error });
+  context.warnings.once('QUORATE_WORKFLOW', message, {
+    key: `callback ${name} ${why}`,
+    error,
+    work: context.hooks.fieldsOf(run.describe()),
+  });
   const delayMs = backoffSeconds(context.env, failures, CALLBACK_DELAY_MAX_MS);
   return { kind: 'retry', error: context.values.encodeText(why), delayMs };
 }

@@ -4,7 +4,7 @@ import type { ClaimedRun, Journal, Reservation } from './journal/journal.ts';
 import { Postponed } from './journal/persist.ts';
 import type { StepAttempt } from './steps/steps.ts';
 
-type Run = Pick<ClaimedRun, 'definition' | 'id'> & { readonly journal: Journal };
+type Run = Pick<ClaimedRun, 'definition' | 'id' | 'describe'> & { readonly journal: Journal };
 
 /** Tracks the asynchronous work that an activation has started, and wakes its loop when some of it ends. */
 export class PendingWork {

@@ -6,6 +6,7 @@ import type { Context } from '../../../runtime/context.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { syncStoresOf } from '../../../runtime/sync-stores.ts';
 import type { Queue } from '../../queue/queue.ts';
+import { countWaiting } from '../../queue/worker/job-stats.ts';
 import { Meter } from '../../stats/meter.ts';
 import type { DeadlineTimers } from './deadline-jobs.ts';
 import { fieldsIn, runDataOf } from './format.ts';
@@ -61,7 +62,7 @@ export class RunStarts {
     );
     const fresh = jobs.filter((_, at) => starts[at]!.isNew);
     if (tx !== undefined) await this.#store.timers.add(fresh, tx);
-    this.#count(fresh, tx !== undefined);
+    this.count(fresh, tx !== undefined);
     return starts;
   }
 
@@ -70,13 +71,17 @@ export class RunStarts {
     this.#store.jobQueue.addJobsWithin(tx, [job]);
     const start = this.#startOf(job, syncStoresOf(this.#store.context, tx).queues.payload(this.#store.queue, job.id));
     if (start.isNew) this.#store.timers.addWithin(tx, job);
-    if (start.isNew) this.#count([job], true);
+    if (start.isNew) this.count([job], true);
     return start;
   }
 
-  #count(jobs: readonly NewQueueJob[], isInTransaction: boolean): void {
+  /** Counts new runs in the statistics. Call it for each run that begins other than by `add`, or by a worker's handover. */
+  count(jobs: readonly Pick<NewQueueJob, 'id'>[], isInTransaction: boolean): void {
     const ids = jobs.map(({ id }) => id);
-    Meter.of(this.#store.context, `workflow/${this.#store.workflow}`)?.addedJobs(ids, isInTransaction);
+    Meter.of(this.#store.context, `workflow/${this.#store.workflow}`, null, countWaiting)?.addedJobs(
+      ids,
+      isInTransaction,
+    );
   }
 
   /**

@@ -188,9 +188,10 @@ async function replace(
     throw new EngineError('refused', `the inbox of run ${data.id} is full: delete the run`, { reason: 'too-large' });
   if (results.includes('ended')) return false;
   await leaveBehind(store, data, left);
-  const isReplaced = await store.reopen({ id: job.id, before: job.data, data: text, version: next.code.version });
-  if (isReplaced) await unmarkRun(store, job);
-  return isReplaced;
+  if (!(await store.reopen({ id: job.id, before: job.data, data: text, version: next.code.version }))) return false;
+  store.starts.count([job], false);
+  await unmarkRun(store, job);
+  return true;
 }
 
 /** Returns the signals and events of a finished run, and the lengths of its lists. */

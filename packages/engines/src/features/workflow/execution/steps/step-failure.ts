@@ -8,6 +8,7 @@ import { isEngineError } from '../../../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../../../runtime/errors/error-details.ts';
 import { decideRetry } from '../../../../runtime/errors/retry-decision.ts';
 import { guardedDelay } from '../../../../runtime/handlers/listeners.ts';
+import type { StoredWork } from '../../../../runtime/handlers/work-hooks.ts';
 import type { Definition } from '../../options.ts';
 import type { StepRequest, Task } from '../function/function-host.ts';
 import { detailsOfThrown } from '../function/original-errors.ts';
@@ -34,7 +35,7 @@ const CAUSES_MAX = 4;
 
 export interface FailedAttempt {
   readonly definition: Definition;
-  readonly runId: string;
+  readonly work: StoredWork;
   readonly task: Task;
   readonly request: StepRequest;
   readonly isCancelled: boolean;
@@ -54,7 +55,7 @@ export function isConflict({ context }: Definition, thrown: unknown): boolean {
  * see that failure.
  */
 export function eventAfter(failed: FailedAttempt, thrown: unknown): WorkflowCallEvent<ErrorDetails> {
-  const { definition, runId, task, request } = failed;
+  const { definition, work, task, request } = failed;
   const { context, name, attempts } = definition;
   const error = detailsOfThrown(thrown);
   // `isRefused` means that the step had no effect, which a permanent error can declare with `outcome: 'not-applied'`.
@@ -74,8 +75,12 @@ export function eventAfter(failed: FailedAttempt, thrown: unknown): WorkflowCall
   // The warning does not say that a retry will follow, because the call may be cancelled first.
   const what = `${describeWorkflowCall(request.call)} of workflow ${name}`;
   const count = isDeferred ? 'without using an attempt' : `in attempt ${request.attempt} of ${attemptsMax}`;
-  const message = `${what} failed in run ${runId}, ${count}: ${reasonOf(thrown)}`;
-  context.warnings.once('QUORATE_WORKFLOW', message, { key: `${what} ${error.message}`, error });
+  const message = `${what} failed in run ${work.id}, ${count}: ${reasonOf(thrown)}`;
+  context.warnings.once('QUORATE_WORKFLOW', message, {
+    key: `${what} ${error.message}`,
+    error,
+    work: context.hooks.fieldsOf(work),
+  });
   const untilMs = Math.floor(context.serverClock.now() + decision.delayMs);
   return { kind: 'retry', error, untilMs, ...(isDeferred && { isDeferred }) };
 }

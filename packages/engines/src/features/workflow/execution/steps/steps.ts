@@ -415,9 +415,9 @@ export class StepAttempt implements HandlerRun {
   }
 
   #failure(thrown: unknown): CallEntry {
-    const { definition, id: runId } = this.#run;
+    const [{ definition }, work] = [this.#run, this.#describe()];
     const isCancelled = this.#interruption?.kind === 'cancelled';
-    const event = eventAfter({ definition, runId, task: this.#task, request: this.#request, isCancelled }, thrown);
+    const event = eventAfter({ definition, work, task: this.#task, request: this.#request, isCancelled }, thrown);
     recordStep(this.#run, this.#request, this.#tookMs, event);
     return this.#entry(event);
   }

@@ -4,6 +4,7 @@
 -- - `isDue`: whether to take the jobs of `delayed` that are due, or those that are not.
 -- - `since`, `before`: optional bounds of the score.
 -- - `after`: the score and ref after which to start.
+-- - `holdsKey`: whether to leave out the jobs without a slot. They still count towards the limit.
 -- - `isLatestFirst`, `limit` and `valueMaxBytes`.
 --
 -- Returns the server's time as `now`, the jobs as `found`, and the cursor `next`.
@@ -24,7 +25,7 @@ local function rankOf(key, after, includes)
   return low
 end
 
-local found, size, last, after = {}, 0, nil, input.after
+local found, read, size, last, after = {}, 0, 0, nil, input.after
 for _, stage in ipairs(input.stages) do
   local key = STAGE[stage]
   local total = redis.call('zcard', key)
@@ -38,17 +39,19 @@ for _, stage in ipairs(input.stages) do
   if after and input.isLatestFirst then to = math.min(to, rankOf(key, after, false))
   elseif after then from = math.max(from, rankOf(key, after, true)) end
   if input.isLatestFirst then from, to = total - to, total - from end
-  after, to = nil, math.min(to, from + input.limit + 1 - #found)
+  after, to = nil, math.min(to, from + input.limit + 1 - read)
   local page =
     from < to and redis.call(input.isLatestFirst and 'zrevrange' or 'zrange', key, from, to - 1, 'withscores') or {}
   for i = 1, #page, 2 do
-    if #found == input.limit or size > CLAIM_MAX_BYTES then return reply({now = now, found = found, next = last}) end
+    if read == input.limit or size > CLAIM_MAX_BYTES then
+      return reply({now = now, found = found[1] and found, next = last})
+    end
     local job = load({idOf(page[i])})[1]
-    if job then
+    if job and (job.turn == 'slot' or not input.holdsKey) then
       local entry, valuesSize = describe(job)
       found[#found + 1], size = entry, size + valuesSize + #(job.options or '') + #(job.progress or '')
-      last = stage .. ' ' .. page[i + 1] .. ' ' .. page[i]
     end
+    if job then read, last = read + 1, stage .. ' ' .. page[i + 1] .. ' ' .. page[i] end
   end
 end
 return reply({now = now, found = found[1] and found})
