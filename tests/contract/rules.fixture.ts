@@ -310,7 +310,7 @@ export const CHECKS: Readonly<Record<CheckName, Check>> = {
   },
 
   crashes: {
-    title: 'Crashes: a suspect never runs together with a suspect of another feature',
+    title: 'Crashes: a suspect never starts together with a suspect of another feature',
     async run(trial) {
       const startBoth = (instance: Instance, handle: () => unknown): Promise<Started[]> =>
         Promise.all([
@@ -324,10 +324,11 @@ export const CHECKS: Readonly<Record<CheckName, Check>> = {
         instance.link = 'cut';
         await trial.sleep(1.1 * TTL_MS);
       }
+      // The first turn of a suspect ends after a fifth of its `ttlMs`. These features already isolate it, for longer.
+      const handlerMs = ['sagas', 'cron jobs'].includes(trial.feature.name) ? 1.5 * TTL_MS : TTL_MS / 20;
       const events: string[] = [];
       await startBoth(trial.instance({ env: copyOf(trial.env) }), async () => {
-        // A suspect's turn ends after three times its `ttlMs`, so stay well below that.
-        if (events.push('start') === 1) await trial.sleep(2 * TTL_MS);
+        if (events.push('start') === 1) await trial.sleep(handlerMs);
         events.push('end');
       });
       await trial.until('both suspects', () => events.length === 4);

@@ -248,7 +248,7 @@ export class JobScheduler<Tx> {
         // Only the lease proves that the run has lost its instance. If no attempt is left, no handler will run.
         const crashes = crashesOf(due.snapshot.record);
         if (crashes < job.rules.attemptsMax)
-          this.#turn = await suspects.enter(crashes, job.stopped, shutdown.draining, held.signal);
+          this.#turn = await suspects.enter(crashes, job.settings.ttlMs, job.stopped, shutdown.draining, held.signal);
         return claimRun(job, held, due, pass.queuedSince);
       });
       this.#tokenWithoutGrace = claimed?.run?.token;

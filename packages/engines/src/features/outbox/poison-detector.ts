@@ -82,7 +82,7 @@ export class PoisonDetector<Tx> {
   async #deliverWithOthers({ deliver }: Candidate): Promise<void> {
     const { suspects, shutdown } = this.#config.context;
     // Listening to the signal would cost more than a trivial delivery, so only a delivery that must wait does.
-    using _turn = suspects.tryEnter(0, 0, ignore) ?? (await suspects.enter(0, shutdown.draining));
+    using _turn = suspects.tryEnter(0, 0, ignore) ?? (await suspects.enter(0, 0, shutdown.draining));
     await deliver();
   }
 
@@ -129,7 +129,7 @@ export class PoisonDetector<Tx> {
     if (this.#turns === 0 && !signal.aborted) this.#warnings.isolating(record.relays - 1);
     const crashesOf = ({ id }: Candidate): number => record.blamed[id] ?? 0;
     // Meanwhile the other messages of the same read join the queue.
-    this.#isolation ??= await this.#config.context.suspects.enter(record.relays - 1, signal);
+    if (this.#isolation === undefined) await this.#isolate(record);
     while (this.#queue.length > 0 && !signal.aborted) {
       // Suspects go first. One that was blamed for a late crash of its predecessor is then delivered before that
       // recurs.
@@ -142,6 +142,15 @@ export class PoisonDetector<Tx> {
     this.#isDrainingQueue = false;
     for (const each of this.#queue.splice(0)) each.resolve(this.#deliverWithOthers(each));
     this.#surviveIfIdle();
+  }
+
+  /** The watch starts again afterwards. A relay that has only waited for its turn has not survived anything. */
+  async #isolate({ relays }: CrashRecord): Promise<void> {
+    const { signal } = this.#over;
+    const isFirst = this.#turns === 0;
+    if (isFirst) this.#watchTimer?.[Symbol.dispose]();
+    this.#isolation = await this.#config.context.suspects.enter(relays - 1, undefined, signal);
+    if (isFirst && !signal.aborted) this.#watchTimer = this.#surviveAfter(WATCH_MS);
   }
 
   async #deliverAlone(

@@ -55,7 +55,7 @@ export interface IsolationNote {
    * without a crash, and the note is obsolete.
    */
   readonly attempts: number;
-  /** The number of isolated attempts that have started. */
+  /** The number of isolated attempts that have started. 0 marks a job that was running for long without isolation. */
   readonly rounds: number;
   /** Whether the latest isolated attempt ran with no other work in its process. */
   readonly isAlone: boolean;

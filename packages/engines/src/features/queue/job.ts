@@ -20,7 +20,10 @@ export interface QueueJob<D = unknown, R = unknown, Tx = never, Own extends Tx =
   readonly key: string | undefined;
   /** The number of this attempt, from 1. Attempts that were interrupted by a graceful shutdown do not count. */
   readonly attempt: number;
-  /** Aborts on shutdown, on cancellation, after `runMaxMs`, and when the worker has lost its claim on the job. */
+  /**
+   * Aborts on shutdown, on cancellation, after `runMaxMs`, when the worker has lost its claim on the job, and when work
+   * that may be crashing the process must run alone.
+   */
   readonly signal: AbortSignal;
   /** Reports progress: any value of up to 16 KiB. It is stored in the background, and `get()` returns it. */
   progress(value: unknown): void;

@@ -110,7 +110,8 @@ async function runSteps<Tx, I, R>(
   const append = async (_log: string, position: number, given: SagaRecord<I, R>): Promise<boolean> => {
     // An interruption does not count as an attempt. After an uncaught error, leave the journal as a crash would.
     if (isInterruption(given) && findings.hasCrashed === true) throw lease.signal.reason;
-    if (given.kind === 'started') turn = await suspects.enter(unfinishedAttempts(journalled), lease.signal);
+    if (given.kind === 'started')
+      turn = await suspects.enter(unfinishedAttempts(journalled), definition.lockOptions.ttlMs, lease.signal);
     const entry = withFailure(given, findings.error);
     journalled.push(entry);
     [last, findings.error] = [entry, undefined];

@@ -57,7 +57,10 @@ export interface StreamEvent<E = unknown> extends Omit<StreamEntry<E>, 'whenUsed
 export interface StreamDelivery<E = unknown> extends StreamEvent<E> {
   /** The number of this attempt, starting at 1. */
   readonly attempt: number;
-  /** Aborts in three cases: `runMaxMs` has passed, the consumer has lost the partition, or `close()` was called. */
+  /**
+   * Aborts after `runMaxMs`, on shutdown, when the consumer has lost the partition, and when work that may be crashing
+   * the process must run alone.
+   */
   readonly signal: AbortSignal;
 }
 
@@ -67,7 +70,10 @@ export interface StreamBatch<Tx = never, Own extends Tx = Tx> {
   readonly partition: number;
   /** The number of the attempt for the first event, starting at 1. */
   readonly attempt: number;
-  /** Aborts in three cases: `runMaxMs` has passed, the consumer has lost the partition, or `close()` was called. */
+  /**
+   * Aborts after `runMaxMs`, on shutdown, when the consumer has lost the partition, and when work that may be crashing
+   * the process must run alone.
+   */
   readonly signal: AbortSignal;
   /**
    * Runs `work` in a transaction that also moves the group past this batch, so that the writes of `work` happen exactly

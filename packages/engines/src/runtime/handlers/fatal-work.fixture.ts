@@ -7,10 +7,10 @@ import { LossyLink } from '../../backends/memory/lossy-link.fixture.ts';
 import { Coordinator } from '../../coordinator.ts';
 import { sleep } from '../async/time.ts';
 
-const ttlMs = 10_000;
-const RESTART_MS = 300;
+export const ttlMs = 10_000;
+export const RESTART_MS = 300;
 
-type Handle = (item: number) => Promise<void>;
+export type Handle = (item: number, signal?: AbortSignal) => Promise<void>;
 
 interface Subject {
   readonly itemsMax: number;
@@ -28,7 +28,7 @@ const QUEUE: Subject = {
   delayMax: 3,
   submit: (shared, items) => shared.queue('q').addMany(items.map((data) => ({ data }))),
   work: (shared, handle, concurrentMax) =>
-    shared.queue<number>('q').work(({ data }) => handle(data), { ttlMs, concurrentMax }),
+    shared.queue<number>('q').work(({ data, signal }) => handle(data, signal), { ttlMs, concurrentMax }),
   async givenUp(shared) {
     const { waiting, delayed, running } = await shared.queue('q').counts();
     if (waiting + delayed + running > 0) return undefined;
@@ -49,7 +49,7 @@ export const SUBJECTS: Readonly<Record<string, Subject>> = {
     work: (shared, handle, sizeMax) =>
       shared
         .queue<number>('q')
-        .workBatches(async (jobs) => void (await Promise.all(jobs.map(({ data }) => handle(data)))), {
+        .workBatches(async (jobs) => void (await Promise.all(jobs.map(({ data, signal }) => handle(data, signal)))), {
           ttlMs,
           sizeMax,
         }),
@@ -60,7 +60,7 @@ export const SUBJECTS: Readonly<Record<string, Subject>> = {
     submit: (shared, items) => Promise.all(items.map((item) => shared.admin.workflow('w').start(`${item}`, item))),
     work: (shared, handle, concurrentMax) =>
       shared
-        .workflow<number, void>('w', (wf, item) => wf.step('handle', () => handle(item)))
+        .workflow<number, void>('w', (wf, item) => wf.step('handle', ({ signal }) => handle(item, signal)))
         .work({ ttlMs, concurrentMax }),
     async givenUp(shared, items) {
       const runs = await Promise.all(items.map((item) => shared.admin.workflow('w').get(`${item}`)));
@@ -76,7 +76,7 @@ export const SUBJECTS: Readonly<Record<string, Subject>> = {
     work: (shared, handle, concurrentMax) =>
       shared
         .stream<number>('e')
-        .consume('g', ({ body }) => handle(body), { ttlMs, concurrentMax, whenPoisoned: 'skip' }),
+        .consume('g', ({ body, signal }) => handle(body, signal), { ttlMs, concurrentMax, whenPoisoned: 'skip' }),
     async givenUp(shared) {
       if ((await shared.stream('e').groups())[0]?.lag !== 0) return undefined;
       return Array.fromAsync(shared.stream<number>('e').deadLetters('g').read(), ({ body }) => body);

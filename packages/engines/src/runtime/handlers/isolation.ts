@@ -1,15 +1,16 @@
 /**
- * A period in which a process starts no background work but a suspect. It first waits for the running work to end. Both
- * that wait and the delay of other work are limited, because one piece of work may be waiting for another.
+ * A period in which a process starts no background work but suspects. It first waits for the running work to end. It
+ * holds other work back for at most one fixed limit, however long the suspects or the running work take.
  */
-import { Instant } from '@quorate/patterns/base';
+import { after } from '@quorate/env/async';
+import type { Instant } from '@quorate/patterns/base';
 import type { EngineEnv } from '../async/time.ts';
 
-/** Each of the two limits. They are four times as long in each further round. */
-const LIMIT_MS = 30_000;
+/** The share of the limit for which a suspect waits for running work. It then starts beside that work. */
+const WAIT_SHARE = 1 / 3;
 
 export class Isolation implements Disposable {
-  /** Whether `ready` has resolved. */
+  /** Whether a suspect may start. */
   isReady = false;
   /** Whether all other work has ended, and none has started since. */
   isAlone = false;
@@ -17,39 +18,43 @@ export class Isolation implements Disposable {
   beforeLapse: (() => Promise<void>) | undefined;
   readonly #env: EngineEnv;
   readonly #limitMs: number;
+  readonly #onReady: () => void;
   readonly #onLapse: () => void;
-  readonly #ready = Promise.withResolvers<void>();
-  #timer: Disposable | undefined;
-  #holdsBack = false;
+  readonly #timers: Disposable[];
+  #heldBackSince: Instant | undefined;
+  #isLapsing = false;
   #hasEnded = false;
 
-  constructor(env: EngineEnv, round: number, onLapse: () => void) {
+  constructor(env: EngineEnv, limitMs: number, onReady: () => void, onLapse: () => void) {
     this.#env = env;
-    this.#limitMs = LIMIT_MS * 4 ** round;
+    this.#limitMs = limitMs;
+    this.#onReady = onReady;
     this.#onLapse = onLapse;
-    this.#afterLimit(() => this.#begin());
+    this.#timers = [after(env, WAIT_SHARE * limitMs, () => this.#begin())];
   }
 
-  /** Resolves when the suspect may start. */
-  get ready(): Promise<void> {
-    return this.#ready.promise;
+  /** For how long other work has been waiting. */
+  get heldBackMs(): number {
+    return this.#heldBackSince === undefined ? 0 : this.#env.clock.monotonic() - this.#heldBackSince;
   }
 
   /** Reports that no other work is running. */
   becameQuiet(): void {
-    this.isAlone = true;
+    this.isAlone = !this.#isLapsing;
     this.#begin();
   }
 
   /** Reports that other work is waiting. Until then, the isolation harms nothing and has no limit. */
   holdBack(): void {
-    if (this.#holdsBack) return;
-    this.#holdsBack = true;
-    if (this.isReady) this.#afterLimit(() => void this.lapse());
+    if (this.#heldBackSince !== undefined) return;
+    this.#heldBackSince = this.#env.clock.monotonic();
+    this.#timers.push(after(this.#env, this.#limitMs, () => void this.lapse()));
   }
 
   /** Ends the isolation while its suspect is still running. */
   async lapse(): Promise<void> {
+    this.#isLapsing = true;
+    this.isAlone = false;
     await this.beforeLapse?.();
     if (!this.#hasEnded) this.#onLapse();
   }
@@ -58,20 +63,12 @@ export class Isolation implements Disposable {
     this.#hasEnded = true;
     this.isAlone = false;
     this.isReady = true;
-    this.#timer?.[Symbol.dispose]();
-    this.#ready.resolve();
+    for (const timer of this.#timers) timer[Symbol.dispose]();
   }
 
   #begin(): void {
     if (this.isReady) return;
     this.isReady = true;
-    this.#timer?.[Symbol.dispose]();
-    if (this.#holdsBack) this.#afterLimit(() => void this.lapse());
-    this.#ready.resolve();
-  }
-
-  #afterLimit(callback: () => void): void {
-    const { clock, timers } = this.#env;
-    this.#timer = timers.at(Instant.add(clock.monotonic(), this.#limitMs), callback);
+    this.#onReady();
   }
 }

@@ -94,7 +94,7 @@ export interface WorkerState {
   pins: PinPolicy;
 }
 
-/** Why a handler was asked to stop. */
+/** Why a handler was asked to stop. The isolation of a suspect interrupts other jobs as a `shutdown` does. */
 export type Interruption = 'shutdown' | 'cancelled' | 'lost' | 'timeout';
 
 export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {

@@ -3,39 +3,34 @@
  *
  *     prefetched → running → ended (its settlement is unconfirmed) → forgotten
  *
- * A job that may be crashing its workers is `isolating` instead of prefetched, until no other work is running.
+ * A job that may be crashing its workers is `isolating` instead of prefetched, until its `Trial` lets it start.
  *
  * One timer checks the deadlines of all jobs, so a short job needs neither its own timer nor a renewal.
  */
+import { after } from '@quorate/env/async';
 import { Instant } from '@quorate/patterns/base';
 import { type QueueOutcome, SUSPECT_CRASHES } from '../../../ports/queue-store.ts';
 import { withTimeout } from '../../../runtime/async/time.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
-import type { IsolatedTurn } from '../../../runtime/handlers/suspects.ts';
 import { REQUEST_TIMEOUT_MS } from '../../../runtime/intercept.ts';
 import { cancellation } from '../results.ts';
 import { type Attempt, RELEASE, type WorkerConfig } from './attempt.ts';
 import { Batch } from './batch.ts';
-import { isCulprit, needsIsolation, nextNote, roundsOf } from './crashes.ts';
+import { hasCrashedAlone, needsIsolation, noteAfter } from './crashes.ts';
 import { Prefetch } from './prefetch.ts';
+import { Trial } from './trial.ts';
 
 const TICK_MAX_MS = 100;
 /** A prefetched job that has not started after this time is released, because another worker may be idle. */
 const PREFETCHED_MAX_MS = 500;
+/** The share of `ttlMs` by which `#headStartMs` delays a suspect. */
+const HEAD_START_SHARE = 1 / 50;
 
 /** One call of the handler. It counts towards `concurrentMax` until all its jobs have ended. */
 interface Call {
   jobsLeft: number;
   /** The permission from `Suspects.tryEnter` to run this call. Disposing of it tells `Suspects` that the call ended. */
   readonly turn: Disposable | undefined;
-}
-
-/**
- * A suspect's attempt that runs in isolation. The isolation lasts until the store has confirmed the attempt's outcome.
- */
-interface Isolated<Tx> {
-  readonly attempt: Attempt<Tx>;
-  readonly turn: IsolatedTurn;
 }
 
 export class ClaimedJobs<Tx> {
@@ -65,7 +60,13 @@ export class ClaimedJobs<Tx> {
   #timer: Disposable | undefined;
   #calls = 0;
   #isRenewing = false;
-  #isolated: Isolated<Tx> | undefined;
+  /** When this worker last started a suspect. */
+  #suspectAt: number = Number.NEGATIVE_INFINITY;
+  /** It lasts until the store has confirmed the outcome of its attempt. */
+  #trial: Trial<Tx> | undefined;
+  /** Set while the job of `#trial` waits for a running call to end, because `concurrentMax` is reached. */
+  #onFreeSlot: (() => void) | undefined;
+  readonly #interrupter: Disposable | undefined;
   /** True while the worker must claim no jobs, because this process is running a suspect in isolation. */
   #isHeldBack = false;
 
@@ -80,6 +81,12 @@ export class ClaimedJobs<Tx> {
     this.#onChange = onChange;
     this.#tickMs = Math.min(TICK_MAX_MS, config.settings.ttlMs / 20);
     this.#validMs = config.settings.ttlMs - 2 * this.#tickMs;
+    if (config.settings.isInternal) return;
+    this.#interrupter = config.context.suspects.onIsolation((reason) => {
+      // Interrupting a trial could make two suspects interrupt each other forever.
+      for (const attempt of this.#running.keys())
+        if (attempt !== this.#trial?.attempt) attempt.interrupt('shutdown', reason);
+    });
   }
 
   get isEmpty(): boolean {
@@ -97,7 +104,7 @@ export class ClaimedJobs<Tx> {
   /** How many more jobs to claim. */
   get room(): number {
     const { concurrentMax, sizeMax, queueConcurrentMax } = this.#config.settings;
-    if (this.#isHeldBack || this.#isolating.size > 0) return 0;
+    if (this.#isHeldBack || this.#onFreeSlot !== undefined) return 0;
     // Nothing is prefetched with `queueConcurrentMax`. A prefetched job would count towards that limit without running,
     // while another worker could run it.
     const callsAhead =
@@ -131,7 +138,7 @@ export class ClaimedJobs<Tx> {
 
   forget(attempt: Attempt<Tx>): void {
     this.ended.delete(attempt);
-    if (attempt === this.#isolated?.attempt) this.#endIsolation();
+    if (attempt === this.#trial?.attempt) this.#endTrial();
   }
 
   /** Asks the running handlers to stop. */
@@ -148,7 +155,8 @@ export class ClaimedJobs<Tx> {
   clear(): void {
     for (const { turn } of this.#running.values()) turn?.[Symbol.dispose]();
     for (const stage of [this.#prefetched, this.#isolating, this.#running, this.ended]) stage.clear();
-    this.#endIsolation();
+    this.#endTrial();
+    this.#interrupter?.[Symbol.dispose]();
     this.#calls = 0;
     this.#timer?.[Symbol.dispose]();
   }
@@ -159,11 +167,12 @@ export class ClaimedJobs<Tx> {
 
   /**
    * Handles newly claimed jobs that have crashed before. It dead-letters those that are known to crash their workers.
-   * It then isolates the first job that needs isolation, or releases that job if it cannot be isolated now.
+   * It then begins the trial of a job that needs isolation, or puts that job off if the process has another trial.
    */
   #screen(crashed: readonly Attempt<Tx>[]): void {
     const { context, settings } = this.#config;
-    for (const each of crashed) if (isCulprit(each.job, each.history.isolation)) this.#end(each, each.crashFailure());
+    for (const each of crashed)
+      if (hasCrashedAlone(each.job, each.history.isolation)) this.#end(each, each.crashFailure());
     // This process may be about to crash, and a crash counts against every claimed job. A job that is only prefetched
     // could therefore wrongly become a suspect. So if more jobs are claimed than can start now, release all that have
     // not started, and reset the prefetch size.
@@ -171,55 +180,54 @@ export class ClaimedJobs<Tx> {
       this.#prefetch.reset();
       for (const attempt of this.#prefetched) this.#end(attempt, RELEASE);
     }
-    const attempt = crashed.find((each) => needsIsolation(each.job) && this.#prefetched.has(each));
-    if (attempt === undefined) return;
-    const { job, history } = attempt;
-    const turn =
-      this.#isolated === undefined
-        ? context.suspects.tryIsolate(job.crashes, roundsOf(job, history.isolation), this.#onRetry)
-        : undefined;
-    if (turn === undefined) this.#end(attempt, RELEASE);
-    else void this.#isolate({ attempt, turn });
+    for (const attempt of crashed) {
+      if (!needsIsolation(attempt.job, attempt.history.isolation) || !this.#prefetched.has(attempt)) continue;
+      const reservation = context.suspects.tryOpenTrial();
+      // Without the delay, this job would be claimed again immediately, and would block the suspects behind it.
+      if (reservation === undefined) this.#end(attempt, { kind: 'release', delayMs: Math.ceil(settings.ttlMs / 2) });
+      else void this.#try(new Trial(attempt, reservation, () => this.#renewNow(attempt)));
+    }
   }
 
-  /**
-   * Runs a suspect in isolation. It waits until the other work of this process has ended, or that wait has timed out.
-   * It then stores an `IsolationNote` in the job, and starts the handler. Never rejects.
-   */
-  async #isolate(isolated: Isolated<Tx>): Promise<void> {
-    const { attempt, turn } = isolated;
-    const { job, history } = attempt;
-    const storeNote = async (): Promise<void> => {
-      await attempt.renewal;
-      attempt.renewal = this.#extend([attempt], this.#now);
-      await attempt.renewal;
-    };
-    this.#isolated = isolated;
+  /** Dead-letters the job of a trial, or starts it in isolation. Never rejects. */
+  async #try(trial: Trial<Tx>): Promise<void> {
+    const { attempt } = trial;
+    this.#trial = trial;
     this.#prefetched.delete(attempt);
     this.#isolating.add(attempt);
-    await turn.isolation.ready;
+    const verdict = await trial.prepare(() => this.#freeSlot());
     if (!this.#isolating.has(attempt)) return;
-    history.isolation = nextNote(job, history.isolation, turn.isolation.isAlone);
-    turn.isolation.beforeLapse = async () => {
-      if (history.isolation === undefined) return;
-      history.isolation = { ...history.isolation, isAlone: false };
-      await storeNote();
-    };
-    await storeNote();
-    if (!this.#isolating.has(attempt)) return;
+    if (verdict === 'culprit') return this.#end(attempt, attempt.crashFailure());
     attempt.since = this.#now;
     if (this.#hasExpired(attempt)) return this.#end(attempt, RELEASE);
+    this.#onFreeSlot = undefined;
     this.#isolating.delete(attempt);
     this.#start([attempt], undefined);
     this.#onRoom();
   }
 
-  #endIsolation(): void {
-    const turn = this.#isolated?.turn;
-    if (turn === undefined) return;
-    this.#isolated = undefined;
-    turn.isolation.beforeLapse = undefined;
-    turn[Symbol.dispose]();
+  /** Resolves when the handler can be called once more. No other job starts until the job of the trial has. */
+  #freeSlot(): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.#onFreeSlot = resolve;
+    if (this.#calls < this.#config.settings.concurrentMax) resolve();
+    return promise;
+  }
+
+  /** Stores the history of `attempt`, after any renewal that is in flight. */
+  async #renewNow(attempt: Attempt<Tx>): Promise<void> {
+    await attempt.renewal;
+    attempt.renewal = this.#extend([attempt], this.#now);
+    await attempt.renewal;
+  }
+
+  #endTrial(): void {
+    const trial = this.#trial;
+    if (trial === undefined) return;
+    this.#trial = undefined;
+    this.#onFreeSlot?.();
+    this.#onFreeSlot = undefined;
+    trial[Symbol.dispose]();
     this.#onRetry();
   }
 
@@ -230,7 +238,7 @@ export class ClaimedJobs<Tx> {
 
   #startJobs(): void {
     const { context, settings } = this.#config;
-    while (this.#calls < settings.concurrentMax && this.#prefetched.size > 0) {
+    while (this.#calls < settings.concurrentMax && this.#prefetched.size > 0 && this.#onFreeSlot === undefined) {
       const attempts = this.#takePrefetched();
       if (attempts.length === 0) continue;
       if (settings.isInternal) {
@@ -239,7 +247,7 @@ export class ClaimedJobs<Tx> {
       }
       const crashes = attempts.reduce((most, { job }) => Math.max(most, job.crashes), 0);
       const turn = context.suspects.tryEnter(crashes, settings.ttlMs, this.#onRetry);
-      if (turn !== undefined) this.#start(attempts, turn);
+      if (turn !== undefined) this.#start(attempts, turn, crashes < SUSPECT_CRASHES ? 0 : this.#headStartMs());
       else {
         // The process may not start these jobs now, because it is running a suspect. Release them: another worker may
         // be able to run them, and a crash of this process would count against them.
@@ -247,6 +255,17 @@ export class ClaimedJobs<Tx> {
         this.#isHeldBack ||= crashes < SUSPECT_CRASHES;
       }
     }
+  }
+
+  /**
+   * The claims of one crash expire together, so all workers of the process claim their suspects at the same moment. The
+   * first suspect waits until the others are released, or each of its crashes would count against them too.
+   */
+  #headStartMs(): number {
+    const { ttlMs } = this.#config.settings;
+    const isFirst = this.#now - this.#suspectAt > ttlMs / 2;
+    this.#suspectAt = this.#now;
+    return isFirst ? HEAD_START_SHARE * ttlMs : 0;
   }
 
   /** Whether the claim may have expired, as after a pause of this process. Another worker may then have the job. */
@@ -267,14 +286,20 @@ export class ClaimedJobs<Tx> {
     return attempts;
   }
 
-  #start(attempts: readonly Attempt<Tx>[], turn: Disposable | undefined): void {
-    const { handler, settings } = this.#config;
+  #start(attempts: readonly Attempt<Tx>[], turn: Disposable | undefined, delayMs = 0): void {
     const call: Call = { jobsLeft: attempts.length, turn };
     this.#calls++;
     for (const attempt of attempts) {
       this.#prefetched.delete(attempt);
       this.#running.set(attempt, call);
     }
+    if (delayMs === 0) this.#call(attempts);
+    else after(this.#config.context.env, delayMs, () => this.#call(attempts.filter((each) => this.#running.has(each))));
+  }
+
+  #call(attempts: readonly Attempt<Tx>[]): void {
+    const { handler, settings } = this.#config;
+    if (attempts.length === 0) return;
     if (handler.kind !== 'batch') {
       const attempt = attempts[0]!;
       const ending =
@@ -315,12 +340,11 @@ export class ClaimedJobs<Tx> {
     if (call !== undefined && --call.jobsLeft === 0) {
       this.#calls--;
       call.turn?.[Symbol.dispose]();
+      this.#onFreeSlot?.();
     }
+    if (attempt === this.#trial?.attempt) this.#trial.end(outcome);
     if (outcome === undefined) this.forget(attempt);
-    else {
-      if (attempt === this.#isolated?.attempt) attempt.history.isolation = undefined;
-      this.ended.set(attempt, outcome);
-    }
+    else this.ended.set(attempt, outcome);
     this.#onChange();
   }
 
@@ -343,6 +367,7 @@ export class ClaimedJobs<Tx> {
     }
     for (const attempt of this.#running.keys()) {
       if (this.#hasExpired(attempt, now)) this.#lose(attempt);
+      if (attempt.job.crashes > 0) this.#noteIfLong(attempt, now);
       if (now - attempt.since < attempt.runMaxMs) continue;
       const error = new EngineError('timed-out', `the job ran for longer than its runMaxMs of ${attempt.runMaxMs} ms`);
       attempt.tookMs = now - attempt.since;
@@ -350,6 +375,12 @@ export class ClaimedJobs<Tx> {
       this.#end(attempt, attempt.failure(error));
     }
     this.#startJobs();
+  }
+
+  #noteIfLong({ job, history, since }: Attempt<Tx>, now: Instant): void {
+    const { settings } = this.#config;
+    const note = settings.isInternal ? undefined : noteAfter(job, history.isolation, now - since, settings.ttlMs);
+    if (note !== undefined) history.isolation = note;
   }
 
   #lose(attempt: Attempt<Tx>): void {

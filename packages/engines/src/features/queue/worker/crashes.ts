@@ -6,35 +6,52 @@
  */
 
 import type { ClaimedQueueJob } from '../../../ports/queue-store.ts';
+import { suspectLimitMs } from '../../../runtime/handlers/suspects.ts';
 import type { IsolationNote } from '../../queue-jobs/new-jobs.ts';
 
 /** The minimum number of crashes before a job can be dead-lettered for crashing its workers. */
 const CRASHES_MIN = 5;
 /**
- * The number of crashed isolated attempts after which a job is dead-lettered, even if the job never ran alone. An
- * isolated attempt may overlap with other work, because the worker waits only a limited time for that work to end. A
- * job that depends on other work in its process never runs alone, so without this limit it would never be blamed.
+ * The number of consecutive crashed attempts after which a job is dead-lettered although it did not run alone. A job
+ * that crashes its process late outlasts every isolation, so without this limit it would never be blamed.
  */
-const ROUNDS_MAX = 3;
+export const SHARED_CRASHES_MAX = 3;
+/** A job is noted as long after this share of its turn, so that the note is stored before the next suspect starts. */
+const LONG_SHARE = 0.8;
 
 type Counts = Pick<ClaimedQueueJob, 'attempt' | 'crashes'>;
 
-export const needsIsolation = ({ crashes }: Counts): boolean => crashes >= CRASHES_MIN - 1;
+/** A note is obsolete if an attempt has ended without a crash since it was written. */
+const isCurrent = ({ attempt, crashes }: Counts, note: IsolationNote | undefined): note is IsolationNote =>
+  note?.attempts === attempt - crashes;
+
+/** Returns how many isolated attempts of a job have crashed, according to `note`. */
+export const roundsOf = (job: Counts, note: IsolationNote | undefined): number =>
+  isCurrent(job, note) ? note.rounds : 0;
 
 /**
- * Returns how many isolated attempts of a job have crashed, according to `note`. Returns 0 if there is no note, or if
- * an attempt has ended without a crash since the note was written.
+ * A job that had been running for long at its last crash gets one more ordinary attempt. A job that started later is
+ * more likely to be the culprit, and trials of long jobs run one after the other.
  */
-export const roundsOf = ({ attempt, crashes }: Counts, note: IsolationNote | undefined): number =>
-  note?.attempts === attempt - crashes ? note.rounds : 0;
+export const needsIsolation = (job: Counts, note: IsolationNote | undefined): boolean =>
+  job.crashes >= (isCurrent(job, note) && note.rounds === 0 ? CRASHES_MIN : CRASHES_MIN - 1);
 
-export function isCulprit(job: Counts, note: IsolationNote | undefined): boolean {
-  const rounds = roundsOf(job, note);
-  return job.crashes >= CRASHES_MIN && rounds > 0 && (note!.isAlone || rounds >= ROUNDS_MAX);
-}
+export const hasCrashedAlone = (job: Counts, note: IsolationNote | undefined): boolean =>
+  job.crashes >= CRASHES_MIN && roundsOf(job, note) > 0 && note!.isAlone;
 
-export const nextNote = (job: Counts, note: IsolationNote | undefined, isAlone: boolean): IsolationNote => ({
+export const noteOf = (job: Counts, rounds: number, isAlone: boolean): IsolationNote => ({
   attempts: job.attempt - job.crashes,
-  rounds: roundsOf(job, note) + 1,
+  rounds,
   isAlone,
 });
+
+/** Returns the note that marks a job as long, if it needs one now that it has run for `ranMs`. */
+export function noteAfter(
+  job: Counts,
+  note: IsolationNote | undefined,
+  ranMs: number,
+  ttlMs: number,
+): IsolationNote | undefined {
+  const isLong = job.crashes === CRASHES_MIN - 2 && ranMs >= LONG_SHARE * suspectLimitMs(ttlMs);
+  return isLong && !isCurrent(job, note) ? noteOf(job, 0, false) : undefined;
+}

@@ -3,7 +3,7 @@
  * event's last attempt runs in isolation. The isolation begins before the claim, because a claim that expired while
  * waiting would count as a crash. It ends when the attempt's outcome is stored.
  */
-import type { IsolatedTurn, Suspects } from '../../../runtime/handlers/suspects.ts';
+import type { Suspects } from '../../../runtime/handlers/suspects.ts';
 
 /**
  * The number of crashes after which a consumer stops delivering an event, and applies the option `whenPoisoned`. After
@@ -18,10 +18,20 @@ export const CRASHES_MAX = 5;
  */
 const ADMITTED: Disposable = { [Symbol.dispose]() {} };
 
+/** Whether a batch that has crashed this often is the last attempt of its event. */
+export const isLastAttempt = (crashes: number): boolean => crashes >= CRASHES_MAX - 1;
+
+interface Isolated {
+  readonly partition: number;
+  readonly cancel: AbortController;
+  /** Set once the partition may be claimed. */
+  turn?: Disposable | undefined;
+}
+
 export class Admission implements Disposable {
   readonly #suspects: Suspects;
   readonly #startRound: () => void;
-  #isolated: { readonly partition: number; readonly turn: IsolatedTurn } | undefined;
+  #isolated: Isolated | undefined;
   #wasReady = false;
 
   /** @param startRound Called when `admit` may now allow a claim that it has refused. */
@@ -36,35 +46,43 @@ export class Admission implements Disposable {
    */
   admit(partition: number, crashes: number, ttlMs: number): Disposable | undefined {
     if (crashes >= CRASHES_MAX) return ADMITTED;
-    if (crashes < CRASHES_MAX - 1) return this.#suspects.tryEnter(crashes, ttlMs, this.#startRound);
-    if (this.#isolated?.partition !== partition) {
-      const turn = this.#suspects.tryIsolate(crashes, 0, this.#startRound);
-      if (turn === undefined) return undefined;
-      this.#isolated = { partition, turn };
-      this.#wasReady = turn.isolation.isReady;
-      if (!this.#wasReady) void turn.isolation.ready.then(this.#startRound);
-    }
-    return this.#isolated.turn.isolation.isReady ? ADMITTED : undefined;
+    if (!isLastAttempt(crashes)) return this.#suspects.tryEnter(crashes, ttlMs, this.#startRound);
+    this.#isolated ??= this.#isolate(partition, ttlMs);
+    return this.#isolated.partition === partition && this.#isolated.turn !== undefined ? ADMITTED : undefined;
   }
 
   beforeRound(): void {
-    this.#wasReady = this.#isolated?.turn.isolation.isReady === true;
+    this.#wasReady = this.#isolated?.turn !== undefined;
   }
 
   /**
    * Ends the isolation if `held` has no batch of the isolated partition, so that the process can start other work. In
    * that case, either the batch's outcome is stored, or the round did not claim the partition.
    *
-   * The isolation continues if other work was still running when the round began, because the round was not yet allowed
-   * to claim the partition.
+   * The isolation continues if it was not ready when the round began, because the round was not yet allowed to claim
+   * the partition.
    */
   afterRound(held: ReadonlyMap<number, unknown>): void {
-    if (this.#isolated !== undefined && this.#wasReady && !held.has(this.#isolated.partition)) this[Symbol.dispose]();
+    if (this.#isolated === undefined || !this.#wasReady || held.has(this.#isolated.partition)) return;
+    this[Symbol.dispose]();
+    this.#startRound();
   }
 
   [Symbol.dispose](): void {
-    const turn = this.#isolated?.turn;
+    const isolated = this.#isolated;
     this.#isolated = undefined;
-    turn?.[Symbol.dispose]();
+    isolated?.cancel.abort();
+    isolated?.turn?.[Symbol.dispose]();
+  }
+
+  #isolate(partition: number, ttlMs: number): Isolated {
+    const isolated: Isolated = { partition, cancel: new AbortController() };
+    const { signal } = isolated.cancel;
+    void this.#suspects.isolate({ ttlMs, isLastChance: true, signals: [signal] }).then((turn) => {
+      if (signal.aborted) return turn?.[Symbol.dispose]();
+      isolated.turn = turn;
+      this.#startRound();
+    });
+    return isolated;
   }
 }

@@ -18,7 +18,7 @@ import type { Holding } from '../../../runtime/holdings.ts';
 import { join, rejoin } from '../groups.ts';
 import { cursorsOf, type Group, idOf, REMOVED, type Snapshot, writeOf } from '../storage/records.ts';
 import { removalsOf } from '../storage/removal.ts';
-import { Admission } from './admission.ts';
+import { Admission, isLastAttempt } from './admission.ts';
 import { Batch, type ConsumerConfig, rangeOf } from './batch.ts';
 import { CatchUp } from './catch-up.ts';
 import { ConsumerState } from './consumer-state.ts';
@@ -96,6 +96,11 @@ export class Consumer<Tx> implements StreamConsumer {
         return this.stop();
       },
     };
+    const interrupter = context.suspects.onIsolation((reason) => {
+      // Interrupting a last attempt could make two suspects interrupt each other forever.
+      for (const batch of this.#state.batches.values())
+        if (batch.outcome === undefined && !isLastAttempt(batch.cursor.value.crashes ?? 0)) batch.interrupt(reason);
+    });
     const consumers = context.state(Consumers).all.add(this);
     context.holdings.add(holding);
     if (context.shutdown.phase !== 'open') this.#state.draining.abort();
@@ -107,6 +112,7 @@ export class Consumer<Tx> implements StreamConsumer {
     this.#done = reported.finally(() => {
       for (const batch of this.#state.batches.values()) batch.abandon();
       this.#admission[Symbol.dispose]();
+      interrupter[Symbol.dispose]();
       this.#onStarted();
       this.#state.draining.abort();
       stopped.abort();
