@@ -1,63 +1,53 @@
 /** `QUORATE_RELEASE_DIR` is a built checkout of the last release, which `.ci/full` provides. */
 import { DatabaseSync } from 'node:sqlite';
-import { openBackend } from '@quorate/engines';
 import { createConnection, type RowDataPacket } from 'mysql2/promise';
 import pg from 'pg';
 import { describe, expect, test } from 'vitest';
-import { CHECKOUT, callOf, Deployment, OTHER_BACKENDS, sqlBackends } from './deployment.fixture.ts';
+import { CHECKOUT, Deployment, type Entry, OTHER_BACKENDS, sqlBackends } from './deployment.fixture.ts';
 
 const release = process.env['QUORATE_RELEASE_DIR'];
 const SQL_BACKENDS = sqlBackends();
-const TIMEOUT_MS = 300_000;
+const TIMEOUT_MS = 600_000;
 
-/** On the others, an old process can still add work in its own format, which the new ones read. */
-const REJECTS_ALL_CALLS = ['PostgreSQL', 'MariaDB', 'MySQL', 'Redis'];
-
-describe.each([...SQL_BACKENDS, ...OTHER_BACKENDS])('$name', ({ name, isInstalled, start }) => {
-  test.skipIf(release === undefined || !isInstalled)(
-    'a process of the last release that runs through the upgrade does no damage',
+describe.each([...SQL_BACKENDS, ...OTHER_BACKENDS])('$name', (backend) => {
+  test.skipIf(release === undefined || !backend.isInstalled)(
+    'a deployment rolls forward from the last release and back',
     async () => {
-      const url = await start();
-      const deployment = new Deployment(url);
+      const deployment = new Deployment(await backend.start());
       const old = await deployment.start('old', release!);
       await deployment.untilBusy('old');
-      const upgraded = await Promise.all(['a', 'b'].map((each) => deployment.start(each, CHECKOUT)));
-      for (const each of ['a', 'b']) await deployment.untilBusy(each);
 
-      const seen = deployment.entries({ process: 'old' }).length;
-      await deployment.untilBusy('a');
-      // The old workers stay, and must keep no work from the new ones.
-      await Promise.all([old, ...upgraded].map((each) => each.quiet()));
+      const upgraded = await deployment.start('new', CHECKOUT);
+      for (const each of ['old', 'new']) await deployment.untilBusy(each);
+      await old.close();
+      await deployment.untilBusy('new');
+      await expect.poll(() => handlerOf(deployment, 'saga old handover'), { timeout: 60_000 }).toBe('new');
+
+      const back = await deployment.start('back', release!);
+      for (const each of ['new', 'back']) await deployment.untilBusy(each);
+      await upgraded.close();
+      await deployment.untilBusy('back');
+      await back.quiet();
       await deployment.untilDone();
-      if (REJECTS_ALL_CALLS.includes(name)) {
-        const later = deployment.entries({ process: 'old' }).slice(seen);
-        const facts = new Set(later.map(({ kind, fact }) => `${kind} ${fact}`));
-        expect(facts).toEqual(new Set(['job rejected', 'event rejected', 'run rejected']));
-      }
+      await back.close();
 
-      const effects = deployment.effects();
-      const rejected = deployment.entries({ fact: 'rejected' }).filter((call) => effects.has(callOf(call)));
-      // On MySQL a signal takes several statements, and the guard can come between those of the one in flight.
-      const isInterrupted = url.startsWith('mysql:') && rejected[0]?.kind === 'signal';
-      expect(rejected.slice(isInterrupted ? 1 : 0)).toEqual([]);
-      expect(deployment.entries({ fact: 'rejected' }).filter(({ process }) => process !== 'old')).toEqual([]);
-      // As after a crash, a new process repeats what the old one had begun and could not complete.
-      const repeated = [...effects.values()].filter((list) => list.length > 1);
-      for (const list of repeated)
-        expect(
-          list.map(({ process }) => process === 'old'),
-          callOf(list[0]!),
-        ).toEqual([true, false]);
+      expect(handlerOf(deployment, 'saga new handover')).toBe('back');
+      expectExactLedger(deployment);
+      const idsOf = (kind: Entry['kind']): string[] => deployment.entries({ kind, fact: 'effect' }).map(({ id }) => id);
+      expect(idsOf('quota')).toHaveLength(40);
+      // Each process must have run work of every feature, or the rest proves little.
+      const kinds = ['job', 'event', 'run', 'signal', 'trigger', 'saga', 'tick', 'count'];
+      if (SQL_BACKENDS.includes(backend)) kinds.push('message');
+      for (const process of ['old', 'new', 'back'])
+        expect(deployment.entries({ process, fact: 'effect' }).map(({ kind }) => kind)).toEqual(
+          expect.arrayContaining(kinds),
+        );
 
-      await using shared = await openBackend(url, { onWarning() {} });
-      const stored = (await Array.fromAsync(shared.stream('events').read())).map(({ body }) => `event ${body}`);
-      expect(stored.sort()).toEqual([...effects.keys()].filter((call) => call.startsWith('event ')).sort());
-      const completed = [...effects.keys()].filter((call) => call.startsWith('job ')).length;
-      await expect
-        .poll(() => shared.queue('jobs').counts(), { timeout: 60_000 })
-        .toMatchObject({ completed, waiting: 0, running: 0, dead: 0 });
-      if (name !== 'Redis')
-        await expect(deployment.start('restarted', release!)).rejects.toThrow('upgrade this process');
+      const totalOf = (kind: Entry['kind']) => ({ added: idsOf(kind).length, completed: idsOf(kind).length });
+      const errors = idsOf('job').filter((id) => id.endsWith('7')).length;
+      const totals = { jobs: totalOf('job'), runs: totalOf('signal'), events: totalOf('event'), errors };
+      for (const checkout of [release!, CHECKOUT])
+        expect(await deployment.statistics(checkout), checkout).toEqual(totals);
     },
     TIMEOUT_MS,
   );
@@ -88,12 +78,37 @@ describe.each(SQL_BACKENDS)('$name', ({ isInstalled, start }) => {
       await deployment.untilDone();
 
       expect(await schemaOf(url)).toEqual(migrated);
-      expect(deployment.entries().filter(({ fact }) => fact === 'rejected' || fact === 'unknown')).toEqual([]);
-      expect([...deployment.effects().values()].filter((list) => list.length > 1)).toEqual([]);
+      expectExactLedger(deployment);
     },
     TIMEOUT_MS,
   );
 });
+
+const handlerOf = (deployment: Deployment, call: string): string | undefined =>
+  deployment.effects().get(call)?.[0]?.process;
+
+/** No call has failed, nothing has run twice or out of order, and no count of an actor or time of a schedule is missing. */
+function expectExactLedger(deployment: Deployment): void {
+  expect(deployment.entries().filter(({ fact }) => fact === 'rejected' || fact === 'unknown')).toEqual([]);
+  expect([...deployment.effects().values()].filter((list) => list.length > 1)).toEqual([]);
+
+  const ascending = (numbers: readonly number[]): number[] => numbers.toSorted((a, b) => a - b);
+  /** The numbers in the ids of the effects, in their order. They are grouped by the rest of the id, and by key. */
+  const seriesOf = (kind: Entry['kind'], keyOf: (n: number) => unknown): number[][] => {
+    const ids = deployment.entries({ kind, fact: 'effect' }).map(({ id }) => id.split(' '));
+    const groups = Map.groupBy(ids, ([owner, n]) => `${owner} ${keyOf(Number(n))}`);
+    return Array.from(groups.values(), (group) => group.map(([, n]) => Number(n)));
+  };
+  const ordered = [
+    ...seriesOf('event', (n) => n % 5),
+    ...seriesOf('message', (n) => n % 5),
+    ...seriesOf('job', (n) => (n % 3 === 1 ? n % 4 : `no key ${n}`)),
+  ];
+  expect(ordered).toEqual(ordered.map(ascending));
+  for (const counts of seriesOf('count', () => '')) expect(ascending(counts)).toEqual(counts.map((_, at) => at + 1));
+  const ticks = ascending(deployment.entries({ kind: 'tick' }).map(({ id }) => Date.parse(id)));
+  expect(ticks).toEqual(ticks.map((_, at) => ticks[0]! + 1000 * at));
+}
 
 /** The recorded version, and on PostgreSQL how many functions have the source of the later release. */
 async function schemaOf(url: string): Promise<{ version: number; functions?: number }> {

@@ -10,6 +10,7 @@ test.each([
   { program: '1d324d70/main', part: 'cluster', sample: '1d324d70/cluster' },
   { program: '07bd7404/main', part: 'cluster', sample: '07bd7404/cluster' },
   { program: 'e23f4470/main', part: 'cluster', sample: 'e23f4470/cluster' },
+  { program: 'd15eb16a/main', part: 'cluster', sample: 'd15eb16a/cluster' },
 ])('the $part data in the sample $sample opens whole', ({ program, part, sample }) =>
   expectToOpen({ program, part, directory: unpack(sample), node: isolatedNode() }),
 );

@@ -8,6 +8,7 @@ const RELEASES = [
   { release: '1d324d70', program: '1d324d70/main' },
   { release: '07bd7404', program: '07bd7404/main' },
   { release: 'e23f4470', program: 'e23f4470/main' },
+  { release: 'd15eb16a', program: 'd15eb16a/main' },
 ];
 
 /** Its samples have only contexts, triggers and event waits, which every backend stores alike. */

@@ -1,9 +1,10 @@
 /** Processes of `programs/deployment/application.mjs` on one backend, and the ledger that they write. */
-import { fork } from 'node:child_process';
+import { execFile, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { createConnection } from 'mysql2/promise';
 import { expect, onTestFinished, vi } from 'vitest';
 import { ProcessCluster } from '../chaos/process-cluster.ts';
@@ -13,12 +14,13 @@ import { PostgresServer, postgresPrograms } from '../peers/engines/servers/postg
 import { RedisServer, redisPrograms } from '../peers/engines/servers/redis-server.fixture.ts';
 
 export const CHECKOUT: string = join(import.meta.dirname, '../..');
-export const KINDS = ['job', 'event', 'run', 'signal'] as const;
+/** The calls that a process makes on every backend. */
+const KINDS = ['job', 'event', 'run', 'signal', 'trigger', 'saga', 'actor'] as const;
 const PATIENCE = { timeout: 90_000, interval: 250 };
 
 export interface Entry {
   readonly process: string;
-  readonly kind: (typeof KINDS)[number];
+  readonly kind: (typeof KINDS)[number] | 'message' | 'tick' | 'count' | 'quota';
   readonly id: string;
   readonly fact: 'acknowledged' | 'rejected' | 'unknown' | 'effect';
 }
@@ -116,6 +118,12 @@ export class Deployment {
     return { quiet: () => ask('quiet'), close: () => ask('close').then(() => child.disconnect()) };
   }
 
+  /** The totals of the statistics, as the Quorate in `checkout` reads them. */
+  async statistics(checkout: string): Promise<unknown> {
+    const program = join(import.meta.dirname, 'programs/deployment/statistics.mjs');
+    return JSON.parse((await promisify(execFile)(process.execPath, [program, checkout, this.#url])).stdout);
+  }
+
   /** The entries that have all the given fields. */
   entries(filter: Partial<Entry> = {}): Entry[] {
     // The last line may be incomplete.
@@ -132,7 +140,7 @@ export class Deployment {
     filters.push({ process, kind: 'job', fact: 'effect' });
     const counts = (): number[] => filters.map((filter) => this.entries(filter).length);
     const before = counts();
-    await vi.waitUntil(() => counts().every((count, at) => count >= before[at]! + 15), PATIENCE);
+    await vi.waitUntil(() => counts().every((count, at) => count >= before[at]! + 8), PATIENCE);
   }
 
   /** The effects of each call, by its kind and id. */
@@ -152,4 +160,4 @@ export class Deployment {
   }
 }
 
-export const callOf = ({ kind, id }: Entry): string => `${kind} ${id}`;
+const callOf = ({ kind, id }: Entry): string => `${kind} ${id}`;

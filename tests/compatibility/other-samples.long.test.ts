@@ -5,7 +5,7 @@ import { MysqlServer, mysqlPrograms } from '../peers/engines/servers/mysql-serve
 import { RedisServer, redisPrograms } from '../peers/engines/servers/redis-server.fixture.ts';
 import { expectToOpen, isolatedNode, unpack } from './samples.fixture.ts';
 
-const RELEASES = ['07bd7404', 'e23f4470'];
+const RELEASES = ['07bd7404', 'e23f4470', 'd15eb16a'];
 const SLOTS = 16_384;
 
 const redis = redisPrograms().at(-1);
@@ -27,8 +27,8 @@ describe.skipIf(mariadb === undefined)('MariaDB', () => {
 });
 
 describe.skipIf(redis === undefined)('Redis Cluster', () => {
-  test('a dump of e23f4470 opens whole', async () => {
-    const directory = unpack('e23f4470/sharded');
+  test.each(RELEASES.slice(1))('a dump of %s opens whole', async (release) => {
+    const directory = unpack(`${release}/sharded`);
     const busPort = String((await freePorts(1))[0]);
     const cluster = ['--cluster-enabled', 'yes', '--cluster-port', busPort, '--cluster-announce-ip', '127.0.0.1'];
     const server = await RedisServer.start(redis!, '--dir', directory, '--appendonly', 'no', ...cluster);
@@ -38,7 +38,7 @@ describe.skipIf(redis === undefined)('Redis Cluster', () => {
     await server.ask('cluster', 'addslotsrange', ...unownedRanges(await server.ask('cluster', 'nodes')));
     await expect.poll(() => server.ask('cluster', 'info'), { timeout: 20_000 }).toContain('cluster_state:ok');
     const serverUrl = `redis://${server.host}:${server.port}`;
-    await expectToOpen({ program: 'e23f4470/main', part: 'redis', directory, serverUrl });
+    await expectToOpen({ program: `${release}/main`, part: 'redis', directory, serverUrl });
   });
 });
 

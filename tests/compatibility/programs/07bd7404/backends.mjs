@@ -9,9 +9,9 @@ import { TEXT } from '../support/values.mjs';
 import { BASE_PORT } from './application.mjs';
 
 /** Returns the parts for `runPart`. Each runs all `checks` concurrently, with a coordinator, the facts and the URL. */
-export function backendsWith(checks) {
+export function backendsWith(checks, options) {
   async function resumeWork(url, facts) {
-    const shared = await openBackend(url);
+    const shared = await openBackend(url, options);
     await together(...checks.map((check) => check(shared, facts, url)));
     await shared.close();
   }

@@ -1,11 +1,12 @@
 /** Inspects the stored jobs, and then runs them. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { same, sameAsRecorded, until } from '../support/checks.mjs';
+import { otherContent, same, sameAsRecorded, until } from '../support/checks.mjs';
 import { STATES, TEXT, WORKER } from '../support/values.mjs';
 import { forValues, VALUES } from './application.mjs';
 
-export async function queues(shared, { jobs }) {
+export async function queues(shared, facts) {
+  const { jobs } = facts;
   const queue = shared.queue('mails');
   const values = shared.queue('values');
   const namesIn = async (state) =>
@@ -24,7 +25,10 @@ export async function queues(shared, { jobs }) {
     );
   same(
     'an id and a dedupe key',
-    [await queue.add('again', { id: 'completed' }), await queue.add('again', { dedupeKey: TEXT })],
+    [
+      await queue.add('again', { id: 'completed', ...otherContent(facts) }),
+      await queue.add('again', { dedupeKey: TEXT }),
+    ],
     ['completed', jobs.deduped.id],
   );
   same('results of jobs', await forValues((at) => values.result(`done ${at}`)), VALUES);

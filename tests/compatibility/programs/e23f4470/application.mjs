@@ -21,7 +21,7 @@ const codec = {
     return Buffer.concat([decipher.update(bytes.subarray(12, -16)), decipher.final()]).toString();
   },
 };
-export const openEncrypted = (url) => openBackend(url, { codec });
+export const openEncrypted = (url, options) => openBackend(url, { codec, ...options });
 
 const DATE = new Date('2024-02-29T12:00:00.123Z');
 /** Every type that JSON lacks, and plain values that look like the envelope in which such types are stored. */

@@ -1,14 +1,5 @@
 import { backendsWith } from '../07bd7404/backends.mjs';
-import { queues } from '../07bd7404/queues.mjs';
-import { cron, others, outbox, sagas } from '../07bd7404/records.mjs';
-import { stream } from '../07bd7404/stream.mjs';
 import { runPart } from '../support/checks.mjs';
-import { bulk, fromSql, rememberedIds, schedules, shards } from './queues.mjs';
-import { versioned } from './stream.mjs';
-import { encrypted, typed } from './values.mjs';
-import { workflows } from './workflows.mjs';
+import { FEATURES } from './features.mjs';
 
-const EARLIER = [stream, queues, cron, sagas, outbox, others];
-const ADDED = [typed, encrypted, workflows, rememberedIds, schedules, versioned, shards, bulk, fromSql];
-
-await runPart(backendsWith([...EARLIER, ...ADDED]));
+await runPart(backendsWith(FEATURES));

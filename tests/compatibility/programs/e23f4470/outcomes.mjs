@@ -9,3 +9,9 @@ export const drained = (queue) =>
     const { waiting, running } = await queue.counts();
     return waiting + running === 0;
   });
+
+/** A step that polls a limit is `waiting` or `running`, depending on whether a worker had its run at that moment. */
+export const withoutPolling = (run) => ({
+  ...run,
+  steps: run.steps.map(({ state, ...step }) => (step.name === 'call' && state !== 'done' ? step : { state, ...step })),
+});

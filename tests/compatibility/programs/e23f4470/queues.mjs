@@ -1,6 +1,6 @@
 /** Checks remembered ids, stored schedules, shards, large claims and calls of the SQL functions. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { all, same, sameAsRecorded, until } from '../support/checks.mjs';
+import { all, otherContent, same, sameAsRecorded, until } from '../support/checks.mjs';
 import { FAR, RUNNER, TEXT, WORKER } from '../support/values.mjs';
 import { BULK, MIXED, reportsOf, SPREAD } from './application.mjs';
 import { ascending, drained, numbers } from './outcomes.mjs';
@@ -58,7 +58,8 @@ export async function schedules(shared, { schedules: recorded, bulk: { writtenAt
   }
 }
 
-export async function shards(shared, { shards: ids }) {
+export async function shards(shared, facts) {
+  const ids = facts.shards;
   // The number of shards is stored, so a process need not declare it.
   const [queue, ran] = [shared.queue('spread'), []];
   same('jobs in shards', await Promise.all(ids.map(async (id) => (await queue.get(id))?.data)), numbers(SPREAD.jobs));
@@ -66,8 +67,8 @@ export async function shards(shared, { shards: ids }) {
   same(
     'their ids and dedupe keys',
     [
-      await queue.add('again', { id: 'done' }),
-      await queue.add('again', { id: 'job 1' }),
+      await queue.add('again', { id: 'done', ...otherContent(facts) }),
+      await queue.add('again', { id: 'job 1', ...otherContent(facts) }),
       await queue.add('again', { dedupeKey: `merge ${last}` }),
     ],
     ['done', 'job 1', ids[last]],

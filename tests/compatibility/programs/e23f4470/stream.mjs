@@ -1,13 +1,15 @@
 /** Checks a versioned stream. */
-import { all, same, sameAsRecorded } from '../support/checks.mjs';
+import { all, otherContent, same, sameAsRecorded } from '../support/checks.mjs';
 import { TEXT } from '../support/values.mjs';
 import { reasonOf } from './outcomes.mjs';
 
-export async function versioned(shared, { versioned: stored }) {
+export async function versioned(shared, facts) {
   const accounts = shared.stream('accounts', { versioned: true });
-  sameAsRecorded('versioned events', await all(accounts.read()), stored);
+  sameAsRecorded('versioned events', await all(accounts.read()), facts.versioned);
   const append = (event, expectedVersion) =>
-    reasonOf(accounts.append([{ key: 'ann', ...event }], { expectedVersion }).then(() => 'accepted'));
+    reasonOf(
+      accounts.append([{ key: 'ann', ...event }], { expectedVersion, ...otherContent(facts) }).then(() => 'accepted'),
+    );
   same(
     'a stale version, a known id and the current version',
     [

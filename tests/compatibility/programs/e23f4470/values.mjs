@@ -6,8 +6,7 @@ import { LONG_MS, RUNNER, TEXT, WORKER } from '../support/values.mjs';
 import { echoOf, MIXED, openEncrypted, SAMPLES, SECRET } from './application.mjs';
 import { reasonOf } from './outcomes.mjs';
 
-async function values(shared, sample) {
-  const list = SAMPLES[sample];
+export async function values(shared, sample, list = SAMPLES[sample]) {
   const named = (name) => `${sample} ${name}`;
   const note = sample === 'encrypted' ? SECRET : TEXT;
   const each = async (what, ask, expected = (value) => value) =>

@@ -1,10 +1,11 @@
 /** Inspects the stored runs, and then finishes them. */
-import { all, codeOf, same, sameAsRecorded } from '../support/checks.mjs';
+import { all, codeOf, otherContent, same, sameAsRecorded } from '../support/checks.mjs';
 import { RUNNER, TEXT } from '../support/values.mjs';
 import { ITEMS, STAGES, workflowsOf } from './application.mjs';
-import { numbers, reasonOf } from './outcomes.mjs';
+import { numbers, reasonOf, withoutPolling } from './outcomes.mjs';
 
-export async function workflows(shared, { workflows: { runs, keys, chunks } }) {
+export async function workflows(shared, facts) {
+  const { runs, keys, chunks } = facts.workflows;
   const called = [];
   const flows = workflowsOf(
     shared,
@@ -19,7 +20,8 @@ export async function workflows(shared, { workflows: { runs, keys, chunks } }) {
     flows;
 
   // All is inspected before a worker starts.
-  for (const [name, run] of runs) sameAsRecorded(`the run ${run.id}`, await flows[name].get(run.id), run);
+  for (const [name, run] of runs)
+    sameAsRecorded(`the run ${run.id}`, await flows[name].get(run.id), withoutPolling(run));
   sameAsRecorded('the output of a run', await all(imports.output('streaming', { follow: false })), chunks);
   for (const [name, flow] of Object.entries(flows))
     if (flow !== faulty) same(`mismatches of a replay of ${name}`, (await flow.replay()).mismatches, []);
@@ -69,7 +71,9 @@ export async function workflows(shared, { workflows: { runs, keys, chunks } }) {
   for (const n of numbers(8)) await spread.signal(`spread ${n}`, 'go', n);
   await auctions.signal('open', 'go');
   const replies = await Promise.all(
-    [10, 20].map((bid) => reasonOf(auctions.request('open', 'bid', 'repeated', { dedupeKey: `bid ${bid}` }))),
+    [10, 20].map((bid) =>
+      reasonOf(auctions.request('open', 'bid', 'repeated', { dedupeKey: `bid ${bid}`, ...otherContent(facts) })),
+    ),
   );
   same('replies to open requests', replies, [{ outbidBy: 20 }, 'request-rejected']);
   await auctions.signal('open', 'end');

@@ -6,11 +6,22 @@ import { inspect, isDeepStrictEqual } from 'node:util';
 const faults = [];
 let comparisons = 0;
 
-const shown = (value) => inspect(value, { depth: 5, breakLength: Infinity, compact: true }).slice(0, 400);
+/** `isDeepStrictEqual()` does not compare the content of `Temporal` values, so each is replaced by its type and text. */
+function comparable(value) {
+  if (typeof value !== 'object' || value === null) return value;
+  if (value[Symbol.toStringTag]?.startsWith('Temporal.')) return Symbol.for(`${value[Symbol.toStringTag]} ${value}`);
+  if (value instanceof Map || value instanceof Set) return new value.constructor([...value].map(comparable));
+  if (Array.isArray(value)) return value.map(comparable);
+  if (Object.getPrototypeOf(value) !== Object.prototype) return value;
+  return Object.fromEntries(Object.entries(value).map(comparable));
+}
+
+const shown = (value) => inspect(comparable(value), { depth: 5, breakLength: Infinity, compact: true }).slice(0, 400);
 
 export function same(what, found, expected) {
   comparisons++;
-  if (!isDeepStrictEqual(found, expected)) faults.push(`${what}: ${shown(found)}, not ${shown(expected)}`);
+  if (!isDeepStrictEqual(comparable(found), comparable(expected)))
+    faults.push(`${what}: ${shown(found)}, not ${shown(expected)}`);
 }
 
 export function failed(error) {
@@ -45,6 +56,14 @@ const SHOWN = [
   'stopped',
   'step',
   'why',
+  'tags',
+  'restarts',
+  'version',
+  'isPaused',
+  'uniqueId',
+  'holdsKey',
+  'trigger',
+  'event',
 ];
 
 /** Compares with a release's JSON. Ignores added fields, and removed ones that the manual did not show. */
@@ -57,6 +76,9 @@ export function sameAsRecorded(what, found, recorded) {
     else if (key in found || SHOWN.includes(key)) sameAsRecorded(`${what}, ${key}`, found[key], each);
   }
 }
+
+/** Since d15eb16a, an ID is stored with a fingerprint, and a repeat with other content needs this option. */
+export const otherContent = (facts) => (facts.fingerprints ? { whenUsed: 'ignore' } : {});
 
 export const codeOf = (promise) =>
   promise.then(
