@@ -239,8 +239,11 @@ export interface TransactionalStore<Tx> {
   logs(tx: Tx): LogStore;
 }
 
-/** What a feature keeps on the server: `state` must not be evicted, and `work` must also survive a restart. */
-export type BackendUse = 'state' | 'work';
+/**
+ * What a feature keeps on the server. A `cache` may be evicted, `state` must not be, and `work` must also survive a
+ * restart. `queues`, which include workflows, and `streams` are declared in addition to `work`.
+ */
+export type BackendUse = 'cache' | 'state' | 'work' | 'queues' | 'streams';
 
 /**
  * The storage behind a `Coordinator`. Implement it to support another database, and test the implementation with

@@ -1,3 +1,4 @@
+import type { BackendUse } from '../ports/backend.ts';
 import { withTimeout } from './async/time.ts';
 import type { Context } from './context.ts';
 import { REQUEST_TIMEOUT_MS } from './intercept.ts';
@@ -12,7 +13,7 @@ export function checkDurable(
 }
 
 /** Throws if `prepare()` has found that the server cannot hold work, so that a worker does not start in vain. */
-export function expectUsable({ backend }: Context<unknown>): void {
-  const refusal = backend.declareUse?.('work');
+export function expectUsable({ backend }: Context<unknown>, use: BackendUse): void {
+  const refusal = backend.declareUse?.('work') ?? backend.declareUse?.(use);
   if (refusal !== undefined) throw refusal;
 }

@@ -130,6 +130,33 @@ export const PATHS: Readonly<Record<string, Path>> = {
       await stream.consume('group', () => {}, { ttlMs, pollMs }).stopWhenCaughtUp();
     },
   },
+  'job transactions': {
+    capability: 'transactions',
+    async run({ shared, name, until }) {
+      const queue = shared.queue(name);
+      await until(() => done(queue.add(1, { key: 'one' })));
+      await queue.work((job) => job.transaction(async () => {}), { ttlMs, pollMs }).stopWhenEmpty();
+      await until(async () => (await queue.counts()).running === 0);
+    },
+  },
+  'workflow transactions': {
+    capability: 'transactions',
+    async run({ shared, name, until }) {
+      const workflow = shared.workflow(name, (wf) => wf.transaction('write', async () => true));
+      await until(() => done(workflow.start('id')));
+      workflow.work({ ttlMs, pollMs });
+      await until(() => workflow.result('id'));
+    },
+  },
+  'batch transactions': {
+    capability: 'transactions',
+    async run({ shared, name, until }) {
+      const stream = shared.stream(name, { partitions: 1 });
+      await until(() => done(stream.append([{ key: 'one', body: 1 }])));
+      const options = { ttlMs, pollMs, from: 'earliest' } as const;
+      await stream.consumeBatches('group', (_, batch) => batch.transaction(async () => {}), options).stopWhenCaughtUp();
+    },
+  },
   outboxes: {
     capability: 'outboxes',
     async run({ shared, name, until }) {

@@ -54,7 +54,11 @@ describe.skipIf(redis === undefined)('Redis', () => {
     server = await RedisServer.start(redis!);
   });
   afterAll(() => server.stop());
-  testStalls({ address: () => ({ host: server.host, port: server.port }), open: openRedis }, ['kv', 'outboxes']);
+  testStalls({ address: () => ({ host: server.host, port: server.port }), open: openRedis }, [
+    'kv',
+    'outboxes',
+    'transactions',
+  ]);
 });
 
 describe('a Quorate node', () => {
@@ -63,5 +67,8 @@ describe('a Quorate node', () => {
     cluster = await ProcessCluster.start(1);
   });
   afterAll(() => cluster?.[Symbol.asyncDispose]());
-  testStalls({ address: () => ({ host: '127.0.0.1', port: cluster.nodes[0]!.port }), open: openCluster }, ['outboxes']);
+  testStalls({ address: () => ({ host: '127.0.0.1', port: cluster.nodes[0]!.port }), open: openCluster }, [
+    'outboxes',
+    'transactions',
+  ]);
 });

@@ -106,6 +106,24 @@ export function testSchema(port: () => number): void {
       tx.release();
     });
 
+    test('during a backup, prepare leaves a table usable, and afterwards its connection as it was', async () => {
+      const owner = await createReleased('backed_up');
+      await mysql(owner).prepare();
+      await owner.query('drop index by_line on quorate_queue_job');
+      const [backup, reader] = [await owner.getConnection(), await owner.getConnection()];
+      await backup.query('begin; select 1 from quorate_queue_job');
+      await reader.query('set lock_wait_timeout = 2');
+      const pool = connect('root', 'backed_up');
+      pool.pool.on('connection', (connection) => connection.query('set lock_wait_timeout = 77'));
+      const prepared = mysql(pool, { onWarning() {} }).prepare();
+      for (const until = Date.now() + 3000; Date.now() < until;)
+        await reader.query('select sleep(0.02), count(*) from quorate_queue_job');
+      await Promise.all([backup.query('commit'), prepared]);
+      expect((await pool.query('select @@lock_wait_timeout as seconds'))[0]).toEqual([{ seconds: 77 }]);
+      backup.release();
+      reader.release();
+    });
+
     test('expired records are deleted together with their expiry rows, and a rewrite can keep its expiry', async () => {
       const owner = await createReleased('expiring');
       const shared = mysql(owner);

@@ -33,6 +33,33 @@ export function testSessions(port: () => number): void {
     });
   });
 
+  test('transactions set no user variables, and restore the timeouts of their connection', async () => {
+    const { pool, shared } = await opened('unchanged', 'wait_timeout = 777 /*M! , idle_transaction_timeout = 99 */');
+    const sent: string[] = [];
+    pool.pool.on('connection', (connection) => {
+      const query = connection.query.bind(connection) as (...all: unknown[]) => unknown;
+      const spy = (first: unknown, ...rest: unknown[]) => {
+        sent.push(Object(first).sql ?? first);
+        return query(first, ...rest);
+      };
+      Object.assign(connection, { query: spy });
+    });
+    const timeouts = `show variables where variable_name like '%timeout'`;
+    const [before] = await pool.query(timeouts);
+    await shared.stream('orders').append([{ id: 'paid', key: 'ann', body: 1 }]);
+    await shared.queue('emails').add(1);
+    await shared
+      .queue('emails')
+      .work((job) => job.transaction(async () => {}), { ttlMs: 7000 })
+      .stopWhenEmpty();
+    await shared.close();
+    const connections = await Promise.all([1, 2, 3].map(() => pool.getConnection()));
+    for (const each of connections)
+      expect((await each.query(timeouts).finally(() => each.release()))[0]).toEqual(before);
+    expect(sent).toContainEqual(expect.stringContaining('set wait_timeout = 7,'));
+    expect(sent.filter((sql) => /(?<!@)@\w/.test(sql))).toEqual([]);
+  });
+
   test('failed work that leaves a large stream unread frees its key, and the query queued after it rejects', async () => {
     const { shared } = await opened('unread');
     let behind: Promise<unknown> | undefined;

@@ -358,4 +358,22 @@ describe.skipIf(programs === undefined)('the SQL functions of PostgreSQL', () =>
     await pool.query('grant execute on function quorate_add_job to public');
     await expect(addAs('anon')).rejects.toThrow('public must not have access');
   });
+
+  test('after a restore without privileges, the owner revokes the defaults, and other roles are warned', async () => {
+    const { shared, pool } = await open('restored');
+    await pool.query(`create role web_anon; create role app login; grant usage on schema restored to web_anon, app;
+      alter default privileges in schema restored grant all on tables to web_anon;
+      grant all on all tables in schema restored to web_anon, app; grant all on all sequences in schema restored to app;
+      grant execute on all functions in schema restored to public, web_anon, app`);
+    const restricted = new pg.Pool({ host: server.host, port: server.port, user: 'app', database: 'postgres' });
+    onTestFinished(() => restricted.end());
+    const warnings: string[] = [];
+    await postgres(restricted, { schema: 'restored', onWarning: ({ message }) => warnings.push(message) }).prepare();
+    expect(warnings.join()).toMatch(/refuse to run.*quorate_add_job/);
+    await shared.prepare();
+    const add = `select restored.quorate_add_job('q', '1')`;
+    expect((await restricted.query(add)).rowCount).toBe(1);
+    for (const statement of [add, 'select from quorate_queue_job'])
+      await expect(pool.query(`set local role web_anon; ${statement}`)).rejects.toThrow('permission denied');
+  });
 });

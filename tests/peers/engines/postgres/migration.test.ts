@@ -94,11 +94,51 @@ describe.skipIf(programs === undefined)('a migration on PostgreSQL', () => {
       const pid = await blocked('create index concurrently');
       await open(admin).shared.queue('backlog').add(0);
       await admin.query('select pg_cancel_backend($1)', [pid]);
-      expect(await interrupted).toMatchObject({ code: 'unavailable' });
+      expect(await interrupted).toMatchObject({
+        code: 'unavailable',
+        message: expect.stringMatching(`migration has failed at step .*${INDEX}`),
+      });
       expect(await isValid()).toBe(false);
       await commit();
       await Promise.all([1, 2, 3].map(() => open(connectWithDriver()).shared.prepare()));
       expect(await isValid()).toBe(true);
+    },
+  );
+
+  test('prepare outlasts the query_timeout of postgres.js, and that of a single connection', async () => {
+    const sql = postgresJs({ ...address(), query_timeout: 1 });
+    const client = await new pg.Client({ ...address(), query_timeout: 1000 }).connect();
+    onTestFinished(async () => void (await Promise.all([sql.end(), client.end()])));
+    for (const each of [sql, client]) {
+      await admin.query(`drop index ${INDEX}`);
+      const commit = await begin('lock quorate_queue_job in row exclusive mode');
+      const prepared = open(each).shared.prepare();
+      await blocked('');
+      await admin.query('select pg_sleep(1.2)');
+      await Promise.all([commit(), prepared]);
+      expect(await isValid()).toBe(true);
+    }
+    await expect(sql`select pg_sleep(5)`).rejects.toMatchObject({ code: 'QUERY_TIMEOUT' });
+  });
+
+  test.each(['prepare', 'the script'])(
+    'during a backup, %s in several processes leaves a table usable',
+    async (way) => {
+      await admin.query('alter table quorate_queue_hint drop priority');
+      const endBackup = await begin('lock quorate_queue_hint in access share mode');
+      const migrations = Promise.all(
+        [1, 2, 3].map(() => {
+          const { shared } = open(connect());
+          return way === 'prepare' ? shared.prepare() : connect().query(shared.migration);
+        }),
+      );
+      const reader = connect({ lock_timeout: 2500 });
+      let reads = 0;
+      await blocked('');
+      for (const until = Date.now() + 3200; Date.now() < until; reads++)
+        await reader.query('select pg_sleep(0.02), count(*) from quorate_queue_hint');
+      await Promise.all([endBackup(), migrations]);
+      expect(reads).toBeGreaterThan(8);
     },
   );
 

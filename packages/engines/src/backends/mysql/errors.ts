@@ -69,6 +69,7 @@ const TRANSACTION_IN_PROGRESS = 1568;
 const SIGNALLED = 1644;
 const OUT_OF_RANGE = 1690;
 const PASSWORD_EXPIRED = 1820;
+const REJECTED_BY_GROUP = 3098;
 const LOCK_NOWAIT = 3572;
 
 /** MySQL can report this as a general error if a multi-table update is killed, as happens at shutdown. */
@@ -125,7 +126,11 @@ function adviceOnSize(values: readonly unknown[]): string {
   return size < LARGE_BYTES ? '' : `: if this recurs, check that max_allowed_packet is above ${2 * size}`;
 }
 
+export const GROUP_CHECKS_ADVICE =
+  'group_replication_enforce_update_everywhere_checks forbids the cascading foreign key of queues and workflows, and serializable transactions: use single-primary mode, or turn that setting off';
+
 function adviceFor(errno: unknown): string {
+  if (errno === REJECTED_BY_GROUP) return `: ${GROUP_CHECKS_ADVICE}`;
   if (DENIED.has(errno))
     return ': run the SQL in shared.migration as a privileged user, and grant this user select, insert, update and delete on the tables quorate_*';
   return errno === SYNTAX_ERROR ? ': if the pool has a queryFormat, it must leave ? placeholders to mysql2' : '';

@@ -3,6 +3,7 @@ import { Coordinator } from '../../coordinator.ts';
 import type { ActorStore } from '../../ports/actor-store.ts';
 import type {
   Backend,
+  BackendUse,
   Guarantees,
   LeaseStore,
   LogStore,
@@ -15,7 +16,7 @@ import type { OutboxStore } from '../../ports/outbox-store.ts';
 import type { QueueStore } from '../../ports/queue-store.ts';
 import type { StreamStore } from '../../ports/stream-store.ts';
 import { Precondition } from '../../runtime/async/precondition.ts';
-import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { type EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { BACKEND_OPTIONS, type BackendOptions } from '../../runtime/options.ts';
 import { processEnv } from '../../runtime/process/process-env.ts';
 import { checkKnown, type Names } from '../../runtime/validation/arguments.ts';
@@ -47,7 +48,7 @@ import { Previews } from './queues/previews.ts';
 import { MysqlQueues } from './queues/queues.ts';
 import { MysqlRecords } from './records.ts';
 import { tablesIn } from './schema.ts';
-import { checkDurability, checkProduct, refuseSeveralWriters } from './server-checks.ts';
+import { checkDurability, checkProduct, queueRefusal, refuseSeveralWriters } from './server-checks.ts';
 import { MysqlStreams } from './streams/streams.ts';
 import { MysqlTransactions, poolOf } from './transactions.ts';
 import { LocalWakeups } from './wakeups.ts';
@@ -91,6 +92,8 @@ export class MysqlBackend implements Backend<MysqlClient> {
   readonly #due: MysqlDue;
   readonly #connection: LeaseConnection<MysqlClient>;
   readonly #prepare: () => Promise<void>;
+  #hasQueues = false;
+  #queueRefusal: EngineError | undefined;
 
   constructor(client: MysqlClient, options: MysqlOptions = {}) {
     checkKnown('mysql', options, OPTIONS);
@@ -114,7 +117,9 @@ export class MysqlBackend implements Backend<MysqlClient> {
     this.#prepare = async () => {
       await checkProduct(uncheckedQuery);
       await checkDurability(poolQuery, warnings);
-      await prepareSchema(poolQuery, { env, warnings, database });
+      if (singleWriter) this.#queueRefusal = await queueRefusal(uncheckedQuery);
+      if (this.#hasQueues && this.#queueRefusal !== undefined) throw this.#queueRefusal;
+      await prepareSchema(poolQuery, { env, warnings, client, database });
       isKnown.isMet = true;
       expiry.recheck();
       await place.learn();
@@ -172,6 +177,12 @@ export class MysqlBackend implements Backend<MysqlClient> {
 
   async now(): Promise<number> {
     return Number((await this.#query(`select ${NOW} as now`)).rows[0]!['now']) / 1000;
+  }
+
+  declareUse(use: BackendUse): EngineError | undefined {
+    if (use !== 'queues') return undefined;
+    this.#hasQueues = true;
+    return this.#queueRefusal;
   }
 
   /** Creates, upgrades or repairs the schema. Without DDL privileges, or on a replica, it only checks it. */

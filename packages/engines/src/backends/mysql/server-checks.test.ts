@@ -23,3 +23,14 @@ test.each([
 ])('a server with %s %s is used', async (name, value) => {
   expect(await mysql(serverWith(name, value)).locks()).toEqual([]);
 });
+
+test('a group that forbids cascading foreign keys is refused once a queue is declared', async () => {
+  const setting = 'group_replication_enforce_update_everywhere_checks';
+  const shared = mysql(serverWith(setting, 'ON'), { singleWriter: true });
+  shared.lock('report');
+  // This server has no connections, so the migration fails.
+  await expect(shared.prepare()).rejects.toThrow('the migration has failed');
+  const queue = shared.queue('emails');
+  expect(() => queue.work(() => {})).toThrow(setting);
+  await expect(shared.prepare()).rejects.toThrow(setting);
+});

@@ -23,6 +23,7 @@ import { scoped, TransactionScope } from '../sql/transaction-scope.ts';
 import { type MysqlCallbackClient, type MysqlClient, type MysqlPromiseClient, type Query, queryOf } from './client.ts';
 import { IN_TRANSACTION, queryWithin } from './driver/in-transaction.ts';
 import { outsideTransactions } from './driver/open-transactions.ts';
+import { assign, SessionTimeouts, STALL_TIMEOUTS } from './driver/session-timeouts.ts';
 import {
   abortedBy,
   faultOf,
@@ -60,13 +61,7 @@ const NO_CHAIN = 'and no chain no release';
 const BEGUN = 'quorate_begun';
 const OWN_PLACEHOLDER = 'where name = ? and rev = 0 and value = ?';
 
-/** How long the server waits for a request, for the rest of one, and for the client to read a response. */
-const TIMEOUTS = ['wait_timeout', 'net_read_timeout', 'net_write_timeout'];
 const STALL_MAX_S = 5;
-const LOWER_TIMEOUTS = TIMEOUTS.map((name) => `, @quorate_${name} = @@session.${name}, ${name} = ${STALL_MAX_S}`).join(
-  '',
-);
-const RESTORE_TIMEOUTS = TIMEOUTS.map((name) => `, ${name} = @quorate_${name}`).join('');
 
 function endedEarly(error: unknown): unknown {
   if (!isMissingSavepoint(error)) return error;
@@ -157,21 +152,20 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
    * A transaction without the checks that the application's code needs. `work` must send one statement at a time, and
    * stop at the first error.
    *
-   * @param settings Further assignments, which apply to this transaction only. Each starts with a comma.
+   * @param settings Further assignments, which apply to this transaction only.
    */
   async runOwn<T>(
     work: (query: Query, connection: MysqlPromiseClient) => Promise<T>,
-    settings: string = '',
+    settings: readonly string[] = [],
   ): Promise<T> {
     const connection = await this.#connect();
     const query = queryOf(connection, 'client');
+    const timeouts = SessionTimeouts.of(connection);
     let isEnded = false;
     let wasReadOnly = false;
     try {
-      await outsideTransactions(
-        this.client,
-        query,
-      )(`set autocommit = 0${this.#endsStalled ? LOWER_TIMEOUTS : ''}${settings}`);
+      const lowering = this.#endsStalled ? await timeouts.lowering(query, STALL_TIMEOUTS, STALL_MAX_S) : [];
+      await assign(outsideTransactions(this.client, query), ['autocommit = 0', ...lowering, ...settings]);
       const result = await work(query, connection);
       await query(`commit ${NO_CHAIN}`);
       isEnded = true;
@@ -182,7 +176,7 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
     } finally {
       const checkIn = async (): Promise<void> => {
         if (!isEnded) await query(`rollback ${NO_CHAIN}`);
-        await query(`set autocommit = 1${this.#endsStalled ? RESTORE_TIMEOUTS : ''}`);
+        await assign(query, ['autocommit = 1', ...timeouts.restoring()]);
         // The pool does the same after its own statements, because a new connection may reach the new primary.
         if (wasReadOnly) connection.destroy();
         else connection.release();
@@ -210,9 +204,13 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
     try {
       if (hasBlocks) await this.#runBlock(inserts);
       else
-        await this.runOwn(async (query) => {
-          for (const { sql, values, count } of inserts) if ((await query(sql, values)).count !== count) throw COLLISION;
-        }, `, @@transaction_isolation = 'READ-COMMITTED'`);
+        await this.runOwn(
+          async (query) => {
+            for (const { sql, values, count } of inserts)
+              if ((await query(sql, values)).count !== count) throw COLLISION;
+          },
+          [`@@transaction_isolation = 'READ-COMMITTED'`],
+        );
       return true;
     } catch (error) {
       if (hasCollided(error)) return false;

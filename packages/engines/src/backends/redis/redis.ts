@@ -134,21 +134,22 @@ export class RedisBackend implements Backend {
     this.#keys = keys;
     const draw = (): string => randomId(env);
     const write = withSweepWhenFull(run, keys);
-    const writeEvictable = withSweepWhenFull(runEvictable, keys);
+    const writeEvictable = withSweepWhenFull(checks.allowing('cache').before(ask), keys);
     const writeFor = (name: string): Run => (name.startsWith(CACHE_NAMES) ? writeEvictable : write);
     this.leases = new RedisLeases(writeFor, keys, subscriber && turnsOn(subscriber, keys.turns));
     this.records = new RedisRecords(writeFor, keys, draw);
     this.logs = new RedisLogs(write, keys, draw);
     this.actors = new RedisActors(run, prefix);
     this.meters = new RedisMeters(write, keys);
-    const queues = new RedisQueues({ env, client, database }, run, prefix, subscriber);
-    this.streams = new RedisStreams(env, run, prefix, subscriber);
+    const runQueues: Run = checks.allowing('queues').before(ask);
+    const queues = new RedisQueues({ env, client, database }, runQueues, prefix, subscriber);
+    this.streams = new RedisStreams(env, checks.allowing('streams').before(ask), prefix, subscriber);
     queues.add = checks.keepsWork.before(queues.add.bind(queues));
     queues.exchange = checks.keepsWork.before(queues.exchange.bind(queues));
     this.streams.append = checks.keepsWork.before(this.streams.append.bind(this.streams));
     // An ioredis cluster would refuse a script with several tags together with the rest of its automatic pipeline.
     const due = new RedisDue({ run, prefix, keys, queues, mayCombineTags: this.#asksInfo && !isCluster(client) });
-    this.#shards = new ShardRouter(env, new RedisShards({ run, prefix, queues, due, subscriber }));
+    this.#shards = new ShardRouter(env, new RedisShards({ run: runQueues, prefix, queues, due, subscriber }));
     this.queues = this.#shards.queues;
     const publishing: Run = async (...request) => {
       database.expectKnownScope();

@@ -1,6 +1,7 @@
 /**
  * Decides which features a server may hold. Caches and channels work on any server. Everything else needs one that
- * evicts nothing, and accepted work also needs one that survives a restart.
+ * evicts nothing, and accepted work also needs one that survives a restart. A server that restricts scripts is refused
+ * for the features that this affects.
  */
 
 import type { BackendUse } from '../../ports/backend.ts';
@@ -14,6 +15,7 @@ import { clusterEvictionRefusal, evictionRefusal, type OnEviction } from './evic
 import { keysIn } from './keys.ts';
 import { persistenceRefusal } from './persistence.ts';
 import { scriptOf } from './script.ts';
+import { scriptRefusals } from './script-limits.ts';
 
 /** Only selects the database. KEYS: any key, which selects the node in a cluster. */
 const NOTHING = scriptOf('return 1');
@@ -34,11 +36,12 @@ export class ServerChecks {
   /** Precedes every request. It reads the server's settings, but refuses none of them. */
   readonly inspected: Precondition = new Precondition(() => this.#inspect());
   /** Precedes requests whose keys must not be evicted. */
-  readonly keepsKeys: Precondition = new Precondition(() => this.#expectNoEviction());
+  readonly keepsKeys: Precondition = this.allowing('state');
   /** Precedes requests that store or claim work. */
   readonly keepsWork: Precondition = new Precondition(() => this.#expectPersistence());
   readonly #options: ServerCheckOptions;
   readonly #declared = new Set<BackendUse>();
+  #restricted = new Map<BackendUse, EngineError>();
   #evicts: EngineError | undefined;
   #forgets: EngineError | undefined;
 
@@ -52,13 +55,24 @@ export class ServerChecks {
 
   /** What the latest check has found against a use. */
   refusalOf(use: BackendUse): EngineError | undefined {
-    return this.#evicts ?? (use === 'work' ? this.#forgets : undefined);
+    const evicts = use === 'cache' ? undefined : this.#evicts;
+    return evicts ?? this.#restricted.get(use) ?? (use === 'work' ? this.#forgets : undefined);
+  }
+
+  /** Returns a check that precedes the requests of a use. */
+  allowing(use: Exclude<BackendUse, 'work'>): Precondition {
+    return new Precondition(async () => {
+      await (this.refusalOf(use) === undefined ? this.inspected.check() : this.#inspect());
+      const refusal = this.refusalOf(use);
+      if (refusal !== undefined) throw refusal;
+    });
   }
 
   /** Rejects if the server cannot hold a feature that has been declared. */
   async prepare(): Promise<void> {
     // The operator may have changed the settings since they were refused.
-    await (this.refusalOf('work') === undefined ? this.inspected.check() : this.#inspect());
+    const wasRefused = this.refusalOf('work') !== undefined || this.#restricted.size > 0;
+    await (wasRefused ? this.#inspect() : this.inspected.check());
     for (const use of this.#declared) {
       const refusal = this.refusalOf(use);
       if (refusal !== undefined) throw refusal;
@@ -77,12 +91,8 @@ export class ServerChecks {
       (await evictionRefusal(run, keys, eviction, warnings)) ??
       (await clusterEvictionRefusal(env, client, eviction, warnings));
     await database.check();
+    this.#restricted = await scriptRefusals(run, keys[0]!);
     if (persistence === 'refuse') this.#forgets = await persistenceRefusal(run, prefix, 'other');
-  }
-
-  async #expectNoEviction(): Promise<void> {
-    await (this.#evicts === undefined ? this.inspected.check() : this.#inspect());
-    if (this.#evicts !== undefined) throw this.#evicts;
   }
 
   async #expectPersistence(): Promise<void> {

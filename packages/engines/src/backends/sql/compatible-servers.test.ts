@@ -12,14 +12,15 @@ test.each([
 });
 
 test.each([
-  ['8.0.11-TiDB-v8.5.0', ''],
-  ['8.0.36', 'TiDB Server (Apache License 2.0) Community Edition, MySQL 8.0 compatible'],
-])('prepare() refuses TiDB with the version %s', async (version, comment) => {
+  ['TiDB', '8.0.11-TiDB-v8.5.0', ''],
+  ['TiDB', '8.0.36', 'TiDB Server (Apache License 2.0) Community Edition, MySQL 8.0 compatible'],
+  ['Vitess', '8.4.6-Vitess', ''],
+])('prepare() refuses %s with the version %s', async (name, version, comment) => {
   const answer = async () => [[{ version, comment }], []];
   const shared = mysql({ query: answer, execute: answer } as never);
   await expect(shared.prepare()).rejects.toMatchObject({
     code: 'unsupported',
-    message: expect.stringContaining('TiDB'),
+    message: expect.stringContaining(name),
   });
 });
 

@@ -25,6 +25,7 @@ const UNSUPPORTED: Readonly<Record<Protocol, readonly (readonly [string, RegExp,
   MySQL: [
     ['TiDB', /tidb/i, 'it ignores shared locks and skip locked, so two processes could run the same work'],
     ['OceanBase', /oceanbase/i, "it does not have InnoDB's locks, so two processes could run the same work"],
+    ['Vitess', /vitess|planetscale/i, "it rejects the statements that end Quorate's transactions"],
     ['SingleStore', /singlestore|memsql/i, ANALYTICAL],
     ['Dolt', /\bdolt\b/i, ANALYTICAL],
     ['Doris', /\bdoris\b|starrocks/i, ANALYTICAL],

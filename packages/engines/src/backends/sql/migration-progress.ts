@@ -1,6 +1,7 @@
-/** Reports the steps of a migration that take long, so that a process that waits in `prepare()` says why. */
+/** Names the current step of a migration: in a warning if it takes long, and in the error if it fails. */
 import { after } from '@quorate/env/async';
 import type { EngineEnv } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { Warnings } from '../../runtime/warnings.ts';
 
 const FIRST_REPORT_MS = 1000;
@@ -11,6 +12,7 @@ export class MigrationProgress implements Disposable {
   readonly #warnings: Warnings;
   readonly #product: string;
   #activity: string | undefined;
+  #step = '';
   #timer: Disposable | undefined;
 
   constructor(env: EngineEnv, warnings: Warnings, product: string) {
@@ -21,7 +23,17 @@ export class MigrationProgress implements Disposable {
 
   /** @param index The step's position among the `count` that were pending, from 0. */
   step(index: number, count: number, name: string = 'conversion of stored rows'): void {
-    this.begin(`is at step ${index + 1} of ${count} (${name})`);
+    this.#step = ` at step ${index + 1} of ${count} (${name})`;
+    this.begin(`is${this.#step}`);
+  }
+
+  /** Returns `error` with a message that names the migration. */
+  failure(error: unknown): unknown {
+    if (!(error instanceof EngineError)) return error;
+    const { code, reason, retryable, outcome, cause } = error;
+    const details = error.message.replace(`${this.#product}: `, '');
+    const message = `${this.#product}: the migration has failed${this.#step}: ${details}`;
+    return new EngineError(code, message, { reason, retryable, outcome, cause });
   }
 
   /** Repeating the current activity continues it. */

@@ -15,6 +15,8 @@ export interface MigrationStep {
    * that has neither this nor `creates`, such as a change of rows, is needed until its version is recorded.
    */
   readonly isDone?: string;
+  /** For a change of rows on MySQL: an SQL condition that holds if there is nothing to change. */
+  readonly isNeedless?: string;
   /** Replaces `sql` in `shared.migration`, if only `prepare()` can repeat `sql` safely. */
   readonly script?: readonly string[];
   /** For an index on PostgreSQL: the statement that builds it without blocking writes to `table`. */
@@ -139,4 +141,10 @@ export function incompleteSchema(
   const others = missing.length > NAMED_MAX ? `; and ${missing.length - NAMED_MAX} more` : '';
   const message = `${product}: these are missing or outdated: ${missing.slice(0, NAMED_MAX).join('; ')}${others}. ${advice}`;
   return new EngineError('not-prepared', message, { reason: 'schema-outdated', ...(cause !== undefined && { cause }) });
+}
+
+/** The error of an upgrade that has failed. The catalog does not show every ban on DDL, such as an event trigger. */
+export function failedUpgrade(product: string, missing: readonly string[], error: unknown): unknown {
+  if (missing.length === 0 || !(error instanceof EngineError && error.code === 'refused')) return error;
+  return incompleteSchema(product, missing, error.message.replace(`${product}: the`, 'The'), error);
 }

@@ -67,6 +67,7 @@ export class Cache<V, Loaded = unknown> {
     const { env } = context;
     const advice = "each loader would serve the other's values, so use another name, or pass load to get()";
     this.#declared = context.declarations.define({ subject: `cache ${name}`, identity: [load], advice }, load);
+    context.backend.declareUse?.('cache');
     const leases = new LoadLeases(context, settings);
     this.name = name;
     this.#loader = new Loader(context, settings);

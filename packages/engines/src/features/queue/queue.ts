@@ -84,6 +84,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     this.#context = context;
     this.#store = queueStoreOf(context);
     context.backend.declareUse?.('work');
+    context.backend.declareUse?.('queues');
     this.#schema = options.schema === undefined ? undefined : checkSchema(options.schema);
     this.#resultSchema = options.result === undefined ? undefined : checkSchema(options.result);
     this.#timeoutMs = checkAbove('timeoutMs', options.timeoutMs ?? REQUEST_TIMEOUT_MS, 0);

@@ -95,6 +95,7 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
   ): Stream<E, Tx, Tx, In> {
     const settings = streamSettings(options);
     context.backend.declareUse?.('work');
+    context.backend.declareUse?.('streams');
     // A dead-letter stream is named `<stream>/dead/<group>`, so the length of each part is checked separately.
     for (const part of typeof name === 'string' ? name.split(/\/dead\/(.+)/s, 2) : [name]) checkShortName(part, 'name');
     return new Stream(context.state(Handles<Tx>).of(name, settings), settings.schema);
@@ -256,7 +257,7 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
     const context = this.#context;
     const settings = consumeSettings(context.env, call, options, owned);
     context.shutdown.closing.throwIfAborted();
-    expectUsable(context);
+    expectUsable(context, 'streams');
     const { log, upkeep, appender } = this.#handle;
     const meter = meterOfGroup(log, group);
     const config = { log, upkeep, group, schema: this.#schema, handler, settings, meter } as ConsumerConfig<Tx>;

@@ -178,6 +178,7 @@ export const migrationsFor = (tables: Tables): readonly Migration[] => [
         sql: withoutSafeUpdates(`update ${tables.queueJob} set inbox = cast(progress as signed), progress = null
   where seq > 0 and not exists (select 1 from ${tables.migration} done where done.version = 9)
     and progress is not null and id in (select job from ${tables.queueList} where list = 'inbox') ${ALL}`),
+        isNeedless: `not exists (select 1 from ${tables.queueList})`,
       },
       table(tables.streamMark, STREAM_COLUMNS.streamMark),
       table(tables.streamReminder, STREAM_COLUMNS.streamReminder),

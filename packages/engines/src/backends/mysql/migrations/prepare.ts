@@ -1,25 +1,32 @@
 /** The schema part of `prepare()`: provides what is missing if it may, and names the rest. */
-import { type EngineEnv, sleep } from '../../../runtime/async/time.ts';
-import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import type { EngineEnv } from '../../../runtime/async/time.ts';
 import type { Warnings } from '../../../runtime/warnings.ts';
 import { MigrationProgress } from '../../sql/migration-progress.ts';
-import { admittedSchema, incompleteSchema, type MigrationStep, stepsOf, unqualified } from '../../sql/migrations.ts';
-import type { Query } from '../client.ts';
+import {
+  admittedSchema,
+  failedUpgrade,
+  incompleteSchema,
+  type MigrationStep,
+  stepsOf,
+  unqualified,
+} from '../../sql/migrations.ts';
+import type { MysqlClient, Query } from '../client.ts';
 import { IN_TRANSACTION } from '../driver/in-transaction.ts';
-import { isConflict, isDuplicateKey, isLocked } from '../errors.ts';
-import { either, withoutTimeout } from '../expressions.ts';
+import { isDuplicateKey } from '../errors.ts';
+import { either } from '../expressions.ts';
 import { CLAIMS, type Tables, tablesIn } from '../schema.ts';
 import { deniedPrivileges, existingTables } from './existing-tables.ts';
 import { migrationsFor } from './list.ts';
 import { createDatabase, fillClaims, recordVersions } from './script.ts';
+import { holding, runStep } from './steps.ts';
 
 export interface PrepareOptions {
   readonly env: EngineEnv;
   readonly warnings: Warnings;
+  readonly client: MysqlClient;
   readonly database: string | undefined;
 }
 
-const RETRY_MS = 250;
 const AS_PRIVILEGED =
   'Run quorate migrate or the SQL in shared.migration as a privileged user, and grant this user select, insert, update and delete on the tables quorate_*';
 
@@ -37,16 +44,12 @@ export async function prepareSchema(query: Query, options: PrepareOptions): Prom
   const pending = steps.filter((_, at) => !done[at]);
   const missing = pending.flatMap(({ name }) => name ?? []);
   if (version < migrations.length) missing.unshift(`schema version ${migrations.length}`);
-  if (existing.size === 0) {
-    if (database !== undefined) await query(createDatabase(database));
-    await migrate(query, options, pending);
-  } else if (missing.length > 0) {
+  if (existing.size === 0) await migrate(query, options, pending, true);
+  else if (missing.length > 0) {
     if (version > migrations.length || !(await mayUpgrade(query)))
       throw incompleteSchema('MySQL', missing, AS_PRIVILEGED);
-    using progress = new MigrationProgress(options.env, options.warnings, 'MySQL');
-    await migrate(query, options, pending, progress).catch((error: unknown) => {
-      if (!(error instanceof EngineError && error.code === 'refused')) throw error;
-      throw incompleteSchema('MySQL', missing, `The migration has failed: ${error.message}`, error);
+    await migrate(query, options, pending, false).catch((error: unknown) => {
+      throw failedUpgrade('MySQL', missing, error);
     });
   }
   const denied = await deniedPrivileges(query, database, migrations);
@@ -54,35 +57,24 @@ export async function prepareSchema(query: Query, options: PrepareOptions): Prom
   await ensureClaims(query, tables);
 }
 
-async function holding(query: Query, conditions: readonly string[]): Promise<boolean[]> {
-  const { rows } = await query(`select ${conditions.map((each, at) => `${each} as c${at}`).join(', ')} limit 1`);
-  return conditions.map((_, at) => Number(rows[0]?.[`c${at}`]) === 1);
-}
-
 /** DDL commits by itself, so the next call continues after an interruption. The version is recorded last. */
 async function migrate(
   query: Query,
-  { env, database }: PrepareOptions,
+  { env, warnings, client, database }: PrepareOptions,
   steps: readonly MigrationStep[],
-  progress?: MigrationProgress,
+  isNew: boolean,
 ): Promise<void> {
-  for (const [index, step] of steps.entries()) {
-    progress?.step(index, steps.length, step.name);
-    while (!(await tryStep(query, step))) await sleep(env, RETRY_MS);
-  }
-  await query(recordVersions(tablesIn(database)));
-}
-
-/** Returns false if a lock was in the way. Another process may run the same step, so that this one fails. */
-async function tryStep(query: Query, { sql, isDone }: MigrationStep): Promise<boolean> {
+  using progress = new MigrationProgress(env, warnings, 'MySQL');
   try {
-    await query(withoutTimeout(sql));
+    if (isNew && database !== undefined) await query(createDatabase(database));
+    for (const [index, step] of steps.entries()) {
+      if (!isNew) progress.step(index, steps.length, step.name);
+      await runStep(env, client, query, step);
+    }
+    await query(recordVersions(tablesIn(database)));
   } catch (error) {
-    if (isDone !== undefined && (await holding(query, [isDone]))[0]) return true;
-    if (isLocked(error) || isConflict(error)) return false;
-    throw error;
+    throw progress.failure(error);
   }
-  return true;
 }
 
 export async function checkedVersion(query: Query, tables: Tables): Promise<number> {

@@ -42,6 +42,7 @@ import type { Lane } from '../../sql/reserved-connection.ts';
 import { AddBatcher } from '../../support/queues/add-batcher.ts';
 import type { MysqlClient, Query } from '../client.ts';
 import { queryWithin } from '../driver/in-transaction.ts';
+import { endIfStalled } from '../driver/session-timeouts.ts';
 import { ALL, INSERT } from '../expressions.ts';
 import { LocalWakeups } from '../wakeups.ts';
 import { claimNext, extend, reclaim, settle } from './claims.ts';
@@ -135,7 +136,9 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
     queue: string,
     claim: QueueClaim,
     result: string | undefined,
+    idleMaxMs?: number,
   ): Promise<boolean> {
+    await endIfStalled(tx, idleMaxMs);
     const table = await this.#table(queue, queryWithin(tx)).forJob(claim.id);
     return (await settle(table, [{ ...claim, kind: 'complete', result }], randomId(this.#options.env))).length === 0;
   }
@@ -144,7 +147,8 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
     return journals.append(this.#table(queue, this.#workerQuery), writes, ttlMs);
   }
 
-  async appendWithin(tx: MysqlClient, queue: string, write: JournalWrite): Promise<boolean> {
+  async appendWithin(tx: MysqlClient, queue: string, write: JournalWrite, idleMaxMs: number): Promise<boolean> {
+    await endIfStalled(tx, idleMaxMs);
     return journals.appendWithin(await this.#table(queue, queryWithin(tx)).forJob(write.id), write);
   }
 

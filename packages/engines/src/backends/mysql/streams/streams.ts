@@ -24,6 +24,7 @@ import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { emptyTail } from '../../support/stream-log.ts';
 import type { MysqlClient, Query, Row } from '../client.ts';
 import { queryWithin } from '../driver/in-transaction.ts';
+import { endIfStalled } from '../driver/session-timeouts.ts';
 import { ALL, BY_KEY, bytes, INSERT, SELECT_BY_KEYS, withoutSafeUpdates } from '../expressions.ts';
 import { bySeq, parametersOf, tableOf } from '../queues/job-table.ts';
 import type { Tables } from '../schema.ts';
@@ -147,7 +148,8 @@ where hash = ? and stream = ? and pos ${isReversed ? '< ? order by pos desc' : '
     return applied;
   }
 
-  async swapWithin(tx: MysqlClient, stream: string, write: StreamWrite): Promise<boolean> {
+  async swapWithin(tx: MysqlClient, stream: string, write: StreamWrite, idleMaxMs?: number): Promise<boolean> {
+    await endIfStalled(tx, idleMaxMs);
     const { set, slot, expected, version, value = '' } = write;
     const query = queryWithin(tx);
     const sql = `update ${this.#tables.streamRecord} ${BY_KEY} set version = ?, value = ? where ${RECORD_KEY} and version = ?`;

@@ -12,6 +12,7 @@ import { KEYS_ADVICE } from '../errors.ts';
 import { qualify, tablesIn } from '../schema.ts';
 import type { FunctionStep } from './functions.ts';
 import { migrationsFor, routinesFor } from './list.ts';
+import { publicRoutines } from './routines.ts';
 import { WEB_ROLES } from './web-roles.ts';
 
 export interface SchemaState {
@@ -29,6 +30,8 @@ export interface SchemaState {
   readonly mayMigrate: boolean;
   /** The tables that a REST gateway could serve to anonymous clients, separated by commas. */
   readonly exposed: string | undefined;
+  /** The SQL functions that refuse to run because `public` may execute them, separated by commas. */
+  readonly refusing: string | undefined;
 }
 
 /** `$1` lists the expected relations. It needs no privilege on them. */
@@ -72,7 +75,8 @@ export async function inspect(query: Query, schema: string | undefined): Promise
     routines.map(({ mayCall = 'true' }) => mayCall),
   ];
   const [row] = await query(
-    `select json_build_array(${lists.map((list) => `array[${list.join(',\n')}]`)})::text as held`,
+    `select json_build_array(${lists.map((list) => `array[${list.join(',\n')}]`)})::text as held,
+(select string_agg(proname, ', ') from (${publicRoutines(tables)}) routines) as refusing`,
   );
   const [done, installed, callable]: [boolean[], boolean[], boolean[]] = JSON.parse(row!['held'] as string);
   const pending = steps.filter((_, at) => !done[at]);
@@ -86,6 +90,7 @@ export async function inspect(query: Query, schema: string | undefined): Promise
     denied: [...JSON.parse(denied as string), ...uncallable],
     mayMigrate: writable === true,
     exposed: typeof exposed === 'string' ? exposed : undefined,
+    refusing: typeof row!['refusing'] === 'string' ? row!['refusing'] : undefined,
   };
 }
 

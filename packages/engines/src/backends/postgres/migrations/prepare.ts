@@ -5,7 +5,7 @@ import type { Warnings } from '../../../runtime/warnings.ts';
 import { refuseIncompatible } from '../../sql/compatible-servers.ts';
 import { warnOfLostWrites } from '../../sql/durability-warning.ts';
 import { MigrationProgress } from '../../sql/migration-progress.ts';
-import { creatingSteps, incompleteSchema } from '../../sql/migrations.ts';
+import { creatingSteps, failedUpgrade, incompleteSchema } from '../../sql/migrations.ts';
 import { isPool, type PostgresClient, type Query } from '../client.ts';
 import { qualify, tablesIn } from '../schema.ts';
 import { inspect, type SchemaState } from './inspection.ts';
@@ -31,7 +31,8 @@ export async function prepareSchema(query: Query, options: PrepareOptions): Prom
   refuseIncompatible('PostgreSQL', String(server?.['version']));
   if (server?.['commits'] === 'off') warnOfLostWrites(warnings, 'PostgreSQL', 'synchronous_commit = off');
   let state = await inspect(query, schema);
-  if (state.missing.length > 0 && (state.home === undefined || mayRepair(state))) {
+  const isDamaged = state.missing.length > 0 || state.refusing !== undefined;
+  if (isDamaged && (state.home === undefined || mayRepair(state))) {
     await migrate(query, options, state);
     state = await inspect(query, schema);
   }
@@ -39,6 +40,12 @@ export async function prepareSchema(query: Query, options: PrepareOptions): Prom
     warnings.once(
       'QUORATE_EXPOSED',
       `PostgreSQL: roles of a REST gateway, such as anon or authenticated, have access to ${state.exposed}, so web clients may be able to read stored results and change locks. Run the SQL in shared.migration as the owner of the tables, and revoke any privileges that these roles or public still have`,
+    );
+  // The application may not use these functions, so they are no reason to stop it.
+  if (state.refusing !== undefined)
+    warnings.once(
+      'QUORATE_SCHEMA',
+      `PostgreSQL: these functions refuse to run, because public may execute them: ${state.refusing}. ${AS_OWNER}`,
     );
   if (state.denied.length > 0)
     throw incompleteSchema('PostgreSQL', state.denied, 'Have the owner of the tables grant them to this role');
@@ -76,17 +83,13 @@ async function migrate(query: Query, options: PrepareOptions, { home, missing }:
   const { env, warnings, client, schema } = options;
   using progress = new MigrationProgress(env, warnings, 'PostgreSQL');
   try {
-    if (home !== undefined && isPool(client)) {
-      using session = await openSession(env, client, query);
+    using session = await openSession(env, client, query);
+    if (home !== undefined && isPool(client))
       return await new Upgrade(env, session, home, progress).run(missing.length === 0);
-    }
     if (home !== undefined) progress.begin('is running as one statement');
-    await runScript(query, home ?? schema);
+    await runScript(session.query, home ?? schema);
   } catch (error) {
-    // The catalog does not show every ban on DDL. An event trigger is one example.
-    if (home !== undefined && missing.length > 0 && error instanceof EngineError && error.code === 'refused')
-      throw incompleteSchema('PostgreSQL', missing, `The migration has failed: ${error.message}`, error);
-    throw error;
+    throw failedUpgrade('PostgreSQL', home === undefined ? [] : missing, progress.failure(error));
   }
 }
 

@@ -79,10 +79,18 @@ export const notify = (topic: string): string => `if current_setting('max_prepar
   perform pg_notify(l.channel, 'queue/' || ${topic}) from ${ROUTINE_TABLES.queueListener} l where l.queue = ${topic} and l.until > now();
 end if;`;
 
+/** A function of the application may have the name of a routine, but does not have this message. */
+const IS_ROUTINE = `strpos(prosrc, 'public must not have access') > 0`;
+
+/** A query for the names of the routines that `public` may execute, as after a restore without privileges. */
+export const publicRoutines = ({ record }: Tables): string => `select proname::text from pg_proc
+      where pronamespace = ${homeOf(record)} and starts_with(proname, 'quorate_') and prosecdef and ${IS_ROUTINE}
+        and has_function_privilege('public', oid, 'execute')`;
+
 /**
  * Creates the function beside the tables, unless it is up to date. Grants that were added later stay, also if its
- * parameters have changed. A restore without privileges opens every function to `public`, so the function also checks
- * that itself.
+ * parameters have changed. A restore without privileges opens every function to `public`, and may add the default
+ * privileges of web roles. The function then refuses to run, until the next migration has revoked both.
  */
 export function routine(tables: Tables, { name, parameters, returns, variables, body }: Routine): FunctionStep {
   const signature = `${name}(${parameters.map((each) => each.split(' ')[1]).join(', ')})`;
@@ -101,8 +109,7 @@ end`;
   const stored = `replace(replace(${quoteLiteral(source.replaceAll('\n', '\n      '))},
       '"${PLACEHOLDER}"', ${home}), '${OWN_NAME}', quote_literal(${ownName}))`;
   const functions = functionsNamed(tables.record.replace(/quorate_record$/, name));
-  // A function of the application may have the same name, but does not have this message.
-  const earlier = `${functions} and oid <> to_regprocedure(own_name) and strpos(prosrc, 'public must not have access') > 0`;
+  const earlier = `${functions} and oid <> to_regprocedure(own_name) and ${IS_ROUTINE}`;
   return {
     name: `function ${name}`,
     exists: `exists (select from ${functions})`,
@@ -112,12 +119,13 @@ end`;
     own_name text := ${ownName};
     source text := ${stored};
     former oid := to_regprocedure(own_name);
+    has_defaults boolean := has_function_privilege('public', former, 'execute') is not false;
   begin
     if not exists (select from pg_proc where oid = former and prosrc = source) then
       execute format(${quoteLiteral(definition)}, home, source);
     end if;
-    for command in select 'public' where former is null union all
-      select oid::regrole::text from (${WEB_ROLES}) web where former is null
+    for command in select 'public' where has_defaults union all
+      select oid::regrole::text from (${WEB_ROLES}) web where has_defaults
     loop execute format('revoke all on function %s from %s', own_name, command); end loop;
     for command in
       select format('grant execute on function %s to %s%s', own_name, grantee::regrole, case when is_grantable then ' with grant option' end)

@@ -1,8 +1,10 @@
 /** Turns the migrations into the SQL of `shared.migration`. */
 
+import { LOCK_WAIT_MAX_MS, PAUSE_MAX_MS, PAUSE_MIN_MS } from '../../sql/lock-waits.ts';
 import { creatingSteps, stepsOf, type VersionedStep, versionRows } from '../../sql/migrations.ts';
 import { quoteIdentifier, quoteLiteral, type Tables, tablesIn } from '../schema.ts';
 import { migrationsFor, migrationTable, routinesFor } from './list.ts';
+import { publicRoutines } from './routines.ts';
 import { advanceSequences } from './sequences.ts';
 import { WEB_ROLES } from './web-roles.ts';
 
@@ -37,12 +39,13 @@ export const statementOf = ({ migration }: Tables, { sql, isDone, version }: Ver
 export function lastStatements(schema: string | undefined): string[] {
   const tables = tablesIn(schema);
   return [
+    revokeDefaultsOfWebRoles(
+      `c.oid = any (existing) and a.grantee in (table web)
+      and (not exists (select from ${tables.migration}) or exists (${publicRoutines(tables)}))`,
+    ),
     '-- Functions and triggers',
     ...routinesFor(tables).map(({ sql }) => sql),
     advanceSequences(ownRelations(schema)),
-    revokeDefaultsOfWebRoles(
-      `c.oid = any (existing) and a.grantee in (table web) and not exists (select from ${tables.migration})`,
-    ),
     `insert into ${tables.migration} (version, oldest_writer) values ${versionRows(migrationsFor(tables))} on conflict do nothing;`,
   ];
 }
@@ -58,20 +61,28 @@ const ownRelations = (
  * A statement cannot lift its own `statement_timeout`. That timer fires only once, though, so the block starts again
  * after it. Any other cancellation ends it.
  *
+ * If a table stays locked, the block rolls its steps back and pauses. It keeps the lock of migrations meanwhile, or the
+ * other processes that are starting would fill the pause with their own attempts.
+ *
  * @param settings Statements that run before the lock is acquired.
+ * @param pauseMs If set, the block fails after this pause. Otherwise it tries again until it succeeds.
  */
 export function migrationBlock(
   schema: string | undefined,
   settings: readonly string[],
   steps: readonly string[],
+  pauseMs?: number,
 ): string {
   const tables = tablesIn(schema);
   const migrations = migrationsFor(tables);
   const names = creatingSteps(migrations).map(({ creates }) => quoteLiteral(creates));
-  const statements = [
+  const opening = [
     ...settings,
-    `perform set_config(name, '0', true) from pg_settings where name = 'transaction_timeout';`,
+    `perform set_config(name, '0', true) from pg_settings where name in ('transaction_timeout', 'lock_timeout');`,
     `perform pg_advisory_xact_lock(${MIGRATION_LOCK});`,
+  ];
+  const statements = [
+    `set local lock_timeout = ${LOCK_WAIT_MAX_MS};`,
     schema === undefined ? warnIfHiding(tables.lease) : createSchema(schema),
     `existing := ${ownRelations(schema)};`,
     migrationTable(tables).sql,
@@ -87,6 +98,8 @@ export function migrationBlock(
   while (schema?.includes(tag)) tag = tag.replace('quorate', 'quorate_');
   return `do ${tag} declare
   time_limit interval := nullif(current_setting('statement_timeout'), '0');
+  lock_limit text := current_setting('lock_timeout');
+  pause_ms int := ${pauseMs ?? PAUSE_MIN_MS};
   names name[] := array[${names.join(', ')}];
   existing oid[];
   created oid[];
@@ -94,18 +107,26 @@ export function migrationBlock(
   numbering record;
   stored bigint;
 begin loop begin
+  ${opening.join('\n  ')}
+  begin
   ${statements.join('\n  ')}
-  return;
+  exit;
+  exception when lock_not_available then
+    perform pg_sleep(pause_ms / 1000.0);
+    ${pauseMs === undefined ? `pause_ms := least(2 * pause_ms, ${PAUSE_MAX_MS});` : 'raise;'}
+  end;
 exception when query_canceled then
   if (clock_timestamp() - statement_timestamp() >= time_limit) is not true then raise; end if;
   time_limit := null;
-end; end loop; end ${tag};
+end; end loop;
+perform set_config('lock_timeout', lock_limit, true);
+end ${tag};
 `;
 }
 
 /** The schema of a later release has everything that this one needs, and its functions must stay. */
 const leaveIfNewer = (versions: string, latest: number): string =>
-  `if exists (select from ${versions} where version > ${latest}) then return; end if;`;
+  `if exists (select from ${versions} where version > ${latest}) then exit; end if;`;
 
 const warnIfHiding = (table: string): string => `if (${schemaOf(quoteLiteral(table))}) <> current_schema() then
     raise warning 'new tables quorate_* in % hide those that search_path has led to so far', current_schema();
@@ -125,8 +146,9 @@ const GRANTEE = `case a.grantee when 0 then 'public' else a.grantee::regrole::te
 
 /**
  * Hosts with a REST gateway use default privileges to open every new table to the web roles. This takes those
- * privileges back once for each table: when it is created, or at its first upgrade from the unversioned schema. Later
- * grants are deliberate and stay. An existing table keeps its grants to `public`, which the application may rely on.
+ * privileges back once for each table: when it is created, at its first upgrade from the unversioned schema, or after a
+ * restore without privileges. Later grants are deliberate and stay. An existing table keeps its grants to `public`,
+ * which the application may rely on.
  */
 const revokeDefaultsOfWebRoles = (condition: string): string => `-- Keep the roles of REST gateways out.
   for command in with web as (${WEB_ROLES})

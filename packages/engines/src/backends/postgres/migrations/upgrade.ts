@@ -4,6 +4,7 @@
  */
 
 import { type EngineEnv, sleep } from '../../../runtime/async/time.ts';
+import { LOCK_WAIT_MAX_MS, pauseAfter } from '../../sql/lock-waits.ts';
 import type { MigrationProgress } from '../../sql/migration-progress.ts';
 import type { VersionedStep } from '../../sql/migrations.ts';
 import { faultOf, isLockTimeout } from '../errors.ts';
@@ -15,12 +16,6 @@ import { oidOf } from './steps.ts';
 
 /** A smaller table is indexed within milliseconds. A concurrent build would wait for every older transaction. */
 const CONCURRENT_MIN_BYTES = 2 ** 20;
-/**
- * A statement that waits for a table's lock blocks all that follow it, so it gives up and tries again. Its patience
- * doubles each time. It starts above the second after which the server cancels an autovacuum that is in the way.
- */
-const LOCK_WAIT_MIN_MS = 1500;
-const LOCK_WAIT_MAX_MS = 30_000;
 const RETRY_MS = 250;
 
 const TIMEOUTS = `select name, setting from pg_settings where name in ('statement_timeout', 'lock_timeout', 'transaction_timeout')`;
@@ -31,7 +26,8 @@ export class Upgrade {
   readonly #session: MigrationSession;
   readonly #schema: string;
   readonly #progress: MigrationProgress;
-  #lockWaitMs = LOCK_WAIT_MIN_MS;
+  /** How often the current step has waited for a table's lock in vain. */
+  #lockTimeouts = 0;
 
   constructor(env: EngineEnv, session: MigrationSession, schema: string, progress: MigrationProgress) {
     this.#env = env;
@@ -82,14 +78,15 @@ export class Upgrade {
       this.#schema,
       [QUIETLY, `if not ${TRY_LOCK} then raise lock_not_available; end if;`],
       statements,
+      pauseAfter(this.#lockTimeouts + 1),
     );
     const startedAt = this.#env.clock.monotonic();
     try {
       await this.#session.query(`set transaction isolation level read committed;
-set local statement_timeout = 0; set local lock_timeout = ${this.#lockWaitMs}; ${block}`);
+set local statement_timeout = 0; ${block}`);
+      this.#lockTimeouts = 0;
     } catch (error) {
-      if (this.#env.clock.monotonic() - startedAt >= this.#lockWaitMs)
-        this.#lockWaitMs = Math.min(2 * this.#lockWaitMs, LOCK_WAIT_MAX_MS);
+      if (this.#env.clock.monotonic() - startedAt >= LOCK_WAIT_MAX_MS) this.#lockTimeouts++;
       throw error;
     }
   }

@@ -29,7 +29,7 @@ export function startWorker<Tx, In, R>(
   if (settings.queueConcurrentMax !== undefined && hasShards)
     throw invalid(`queue ${name} has shards, so it cannot enforce queueConcurrentMax`);
   context.shutdown.closing.throwIfAborted();
-  expectUsable(context);
+  expectUsable(context, 'queues');
   const begin = (): Worker<Tx> => outsideAll(() => new Worker({ ...config, asyncContext: new OwnContext() }));
   const declaration = {
     subject: `the worker of queue ${name}`,
