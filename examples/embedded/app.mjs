@@ -1,44 +1,60 @@
 /**
- * One of three application processes, each with an embedded Quorate node. Without any external server, they elect a
- * leader, share configuration and increment a counter under a lock. `run.mjs` starts all three.
+ * One of three application processes, each with an embedded Quorate node that uses mutual TLS and authentication.
+ * Without any external server, they elect a leader, share a CRDT store, increment a counter under a lock and take a
+ * backup. `run.mjs` creates the certificates and starts all three.
  *
- * Usage: node app.mjs a|b|c DATA_DIRECTORY [BASE_PORT]
+ * Usage: ROOT_PASSWORD=… APP_PASSWORD=… node app.mjs a|b|c DIRECTORY [BASE_PORT]
  */
 import { once } from 'node:events';
+import { createWriteStream } from 'node:fs';
+import { rename } from 'node:fs/promises';
+import { pipeline } from 'node:stream/promises';
 import { startNode, toText } from 'quorate';
+import { gracefulShutdown } from 'quorate/engines';
+import { enableAuthentication } from './users.mjs';
 
-const [name = 'a', dataDirectory = './data', basePort = '7500'] = process.argv.slice(2);
-const initialCluster = Object.fromEntries(
-  ['a', 'b', 'c'].map((each, at) => [each, `127.0.0.1:${Number(basePort) + 10 * (at + 1)}`]),
-);
+const [name = 'a', directory = '.', basePort = '7500'] = process.argv.slice(2);
+const NAMES = ['a', 'b', 'c'];
+const portOf = (member) => Number(basePort) + 10 * (NAMES.indexOf(member) + 1);
 const print = (text) => process.stdout.write(`${name}: ${text}\n`);
 
 const node = await startNode({
   name,
-  dataDir: `${dataDirectory}/${name}`,
-  port: Number(initialCluster[name]?.split(':')[1]),
-  initialCluster,
+  dataDir: `${directory}/${name}`,
+  tls: `${directory}/certs/${name}`,
+  port: portOf(name),
+  dataPort: portOf(name) + 4,
+  initialCluster: Object.fromEntries(NAMES.map((member) => [member, `127.0.0.1:${portOf(member)}`])),
+  // The node shares the event loop with the application, so the timeout must exceed its longest pause.
+  electionTimeoutMs: 1500,
   logLevel: 'warn',
 });
-const shared = await node.shared();
-const client = await node.client();
+// After a disk failure or a removal, the node serves nothing.
+void Promise.race([node.fatal, node.removed]).then(() => process.exit(1));
 
-// The elected leader writes the configuration, and then leads until the process stops.
+const root = await node.client({ user: 'root', password: process.env.ROOT_PASSWORD });
+await enableAuthentication(root, { root: process.env.ROOT_PASSWORD, app: process.env.APP_PASSWORD });
+
+const shared = await node.shared({ user: 'app', password: process.env.APP_PASSWORD });
+gracefulShutdown(shared, { afterClose: () => node.stop() });
+
+// The members find each other's CRDT stores through the cluster.
+const visits = node.store('visits', { type: 'counter' });
+await node.ready({ members: 3 });
+await visits.add('/home', 1, { copies: 3 });
+
+// The elected leader publishes a setting, and then leads until the process stops.
+const greeted = Promise.withResolvers();
+const settings = await shared.settings('app', { greeting: '' }, { onChange: greeted.resolve });
 let isFinished = false;
 void shared.election('leader').run(async ({ token, signal }) => {
   if (isFinished) return;
   print(`leads, with token ${token}`);
-  await client.put('app/config/greeting', `hello from ${name}`);
+  await settings.set('greeting', `hello from ${name}`);
   await once(signal, 'abort');
 });
-
-// Every process watches the configuration and sees it as soon as it is written.
-for await (const { events } of client.watch('app/config/greeting', { fromRevision: 1 })) {
-  const last = events.at(-1);
-  if (last === undefined) continue;
-  print(`the greeting is "${toText(last.kv.value)}"`);
-  break;
-}
+if (settings.values.greeting === '') await greeted.promise;
+print(`the greeting is "${settings.values.greeting}"`);
 
 // Increment a counter under a lock. Passing the handle makes the write fail if the lock was lost in the meantime.
 const { records } = shared.backend;
@@ -53,7 +69,12 @@ for (let turn = 0; turn < 5; turn++) {
 
 // Wait until all processes have finished, because the others need this node for a majority.
 isFinished = true;
-await client.doubleBarrier('app/done', 3).enter();
-print('done');
-process.on('SIGTERM', () => void node.stop().then(() => process.exit(0)));
-process.send?.('done');
+await root.doubleBarrier('done', 3).enter();
+print(`counts ${await visits.get('/home')} visits`);
+
+// A partial backup is unusable, so the file gets its name only when it is complete.
+if (name === 'a') {
+  await pipeline(root.cluster.backup(), createWriteStream(`${directory}/backup.tmp`, { mode: 0o600, flush: true }));
+  await rename(`${directory}/backup.tmp`, `${directory}/quorate.backup`);
+}
+process.send?.('done', () => process.disconnect());

@@ -1,5 +1,6 @@
 /** Tests the operator commands against a running single-node cluster. */
 import { connect } from '@quorate/cluster/client';
+import { quorate as onCluster } from '@quorate/engines/quorate';
 import { createNodeEnv } from '@quorate/env/node';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ProcessCluster } from './process-cluster.ts';
@@ -77,6 +78,33 @@ test('lock --show lists the holder, the waiters and the command that forces a re
   await on(['lease', 'revoke', lease!]);
   await next;
   if (!lock.signal.aborted) await new Promise((resolve) => lock.signal.addEventListener('abort', resolve));
+});
+test('lock and elect wait for the lock of an application, and --show names its holder', async () => {
+  using env = createNodeEnv({ log: { level: 'error' } });
+  await using client = await connect({ env, endpoints: cluster.endpoints });
+  await using shared = onCluster(client, { prefix: 'shop' });
+  const held = await shared.lock('report').acquire();
+  const locking = on(['lock', 'report', '--prefix', 'shop', '--', 'sh', '-c', 'echo $QUORATE_TOKEN']);
+  await expect.poll(() => shared.locks('report'), { timeout: 30_000 }).toMatchObject([{ waiting: 1 }]);
+  const { out } = await on(['lock', 'report', '--prefix', 'shop', '--show']);
+  expect(out).toMatch(new RegExp(`held\ttoken ${held.token}\tlease \\d+\tshop/lock/report/`));
+  const [, token] = /waiting\ttoken (\d+)/.exec(out)!;
+  await held.release();
+  expect(await locking).toMatchObject({ status: 0, out: `${token}\n` });
+  expect(await on(['lock', 'job/reserved', '--', 'true'])).toMatchObject({ status: 0 });
+
+  const leader = await shared.lock('office').acquire();
+  const electing = on(['elect', 'office', '--prefix', 'shop', '--ttl', '2']);
+  await expect.poll(() => shared.locks('office'), { timeout: 30_000 }).toMatchObject([{ waiting: 1 }]);
+  await leader.release();
+  const { kvs } = await client.range({ prefix: 'shop/lock/office/' });
+  await expect.poll(() => shared.locks('office'), { timeout: 30_000 }).toMatchObject([{ waiting: 0 }]);
+  // The first renewal shows that the command has noticed its turn.
+  await expect
+    .poll(async () => (await on(['lock', 'office', '--prefix', 'shop', '--show'])).out, { timeout: 30_000 })
+    .toContain('belongs to process');
+  await client.delete({ prefix: 'office/' });
+  expect(await electing).toMatchObject({ status: 1, out: `elected\ntoken ${kvs[0]!.createRevision}\n` });
 });
 test('an error is followed by a command that fixes it', async () => {
   const refused = await on(['member', 'add', 'n1', '127.0.0.1:1']);

@@ -5,8 +5,8 @@ import { freePorts } from '../free-ports.ts';
 
 const script = fileURLToPath(new URL('../../examples/embedded/run.mjs', import.meta.url));
 
-test('three ordinary processes elect a leader, share configuration and take fifteen turns under a lock', async () => {
-  // The nodes use this base port plus 10, 20 and 30.
+test('three processes with TLS and users elect a leader, share data, take fifteen turns under a lock and a backup', async () => {
+  // The nodes use this base port plus 10, 20 and 30, and the fourth port after each.
   const [port] = await freePorts(35);
   const child = fork(script, [String(port)], {
     execArgv: [],
@@ -23,5 +23,6 @@ test('three ordinary processes elect a leader, share configuration and take fift
   expect(output.match(/the greeting is "hello from [abc]"/g)).toHaveLength(3);
   const turns = [...output.matchAll(/takes turn (\d+)/g)].map(([, turn]) => Number(turn)).sort((a, b) => a - b);
   expect(turns).toEqual(Array.from({ length: 15 }, (_, i) => i + 1));
-  expect(status).toBe(0);
+  expect(output.match(/counts 3 visits/g)).toHaveLength(3);
+  expect(status, output).toBe(0);
 });

@@ -55,6 +55,7 @@ import type { WorkflowSignals } from './features/workflow/schemas.ts';
 import type { WorkflowFunction } from './features/workflow/scope.ts';
 import type { Workflow } from './features/workflow/workflow.ts';
 import { EngineError } from './runtime/errors/engine-error.ts';
+import { Startup } from './runtime/startup.ts';
 import { checkCalls, checkName } from './runtime/validation/arguments.ts';
 import type { StoredInput, StoredValue } from './runtime/values/stored.ts';
 
@@ -120,7 +121,7 @@ export class Coordinator<Tx = never> extends CoordinatorListings<Tx> {
    * await shared.election('indexer').run(({ signal }) => runIndexer(signal));
    */
   election(name: string, options?: LockOptions): Election<Tx> {
-    return ELECTION.expose(new Election(this.lock(name, options), this.context.env));
+    return ELECTION.expose(new Election(this.lock(name, options), this.context.env, this.context.warnings));
   }
 
   /**
@@ -205,7 +206,8 @@ export class Coordinator<Tx = never> extends CoordinatorListings<Tx> {
    * await flags.set({ newCheckout: true });
    */
   settings<T extends object>(name: string, defaults: T, options?: SettingsOptions<T>): Promise<Settings<T>> {
-    return begin(this.context, options, () => SETTINGS.expose(Settings.open(this.context, name, defaults, options)));
+    const open = (): Promise<Settings<T>> => SETTINGS.expose(Settings.open(this.context, name, defaults, options));
+    return begin(this.context, options, () => this.context.state(Startup).run(`settings ${name}`, open, options));
   }
 
   /**
@@ -240,7 +242,10 @@ export class Coordinator<Tx = never> extends CoordinatorListings<Tx> {
    * const urls = api.all.map(({ value }) => value.url);
    */
   instances<V = unknown>(service: string, options?: InstancesOptions<V>): Promise<Instances<V>> {
-    return begin(this.context, options, () => INSTANCES.expose(Instances.open(this.context, service, options)));
+    const open = (): Promise<Instances<V>> => INSTANCES.expose(Instances.open(this.context, service, options));
+    return begin(this.context, options, () =>
+      this.context.state(Startup).run(`instances of ${service}`, open, options),
+    );
   }
 
   /**

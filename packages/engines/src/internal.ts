@@ -25,6 +25,7 @@ export { queueOf as queueOfWorkflow, signalQueueOf } from './features/workflow/s
 export { ServerDrain } from './integrations/http/server-drain.ts';
 export { hostsOf, OpenError, parseBackendUrl, userOf, withoutSecrets } from './open/url.ts';
 export { INTAKE_PREFIX } from './ports/queue-intake.ts';
+export { orAborted } from './runtime/async/or-aborted.ts';
 export { PendingSet } from './runtime/async/pending-set.ts';
 export { readRecords } from './runtime/async/read-records.ts';
 export { backoff, backoffSeconds, retry } from './runtime/async/retry.ts';
@@ -58,6 +59,7 @@ export {
   type ProcessTask,
 } from './runtime/process-directory.ts';
 export { randomId } from './runtime/random-id.ts';
+export { Startup } from './runtime/startup.ts';
 export { type StopOptions, stopOnAbort } from './runtime/stop-signal.ts';
 export { Operation } from './runtime/tracing/operation.ts';
 export {

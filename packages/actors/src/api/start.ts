@@ -7,7 +7,9 @@ import {
   checked,
   checkFrom,
   invalid,
+  orAborted,
   type Running,
+  Startup,
   shown,
   stopOnAbort,
 } from '@quorate/engines/internal';
@@ -42,7 +44,8 @@ const INTERRUPT_MS = 2000;
  *
  * Rejects if the backend has no tables for actors yet (`not-prepared`), if the options disagree with those of the
  * running processes (`mismatch`), if those cannot connect to this one (`refused`), or if the backend is full
- * (`unavailable`, with the reason `no-space`).
+ * (`unavailable`, with the reason `no-space`). On `node.shared()`, it waits through an outage, unless `signal` aborts or
+ * a given `timeoutMs` has passed.
  *
  * Without a signal handler of your own, running calls get ten seconds after SIGTERM, and two after Ctrl-C. While the
  * backend is unreachable, changes wait and reads stop within `ttlMs`. Calls then fail with `timed-out`.
@@ -68,11 +71,13 @@ export async function startActors<Types extends Readonly<Record<string, AnyActor
     await declareActors(context, settings.group, hosted, running);
     await checkDurable(context);
     const byName = new Map(entries.map(([, type]) => [type.name, type]));
-    return handleOf(context, await ActorSystem.start(context, byName, settings, network), entries, stopping);
+    const join = (): Promise<ActorSystem> => ActorSystem.start(context, byName, settings, network);
+    return handleOf(context, await context.state(Startup).run('startActors()', join, options), entries, stopping);
   };
   const started = start();
   started.catch(() => stopping.abort());
-  return stopOnAbort(context, options.signal, await started) as Actors<Types>;
+  const stoppable = started.then((handle) => stopOnAbort(context, options.signal, handle) as Actors<Types>);
+  return context.state(Startup).waitsForBackend ? orAborted(stoppable, options.signal ?? undefined) : stoppable;
 }
 
 const HANDLE = boundary<ActorsHandle>('actors', { close: rejects({ timeoutMs: true }) });

@@ -1,9 +1,9 @@
 import { type Env, NetError } from '@quorate/env';
-import { sleep } from '@quorate/env/async';
+import { after, sleep } from '@quorate/env/async';
 import { wellFormedKey } from '@quorate/patterns/base';
 import { NodeId } from '@quorate/patterns/consensus/raft';
 import type { Json } from '@quorate/patterns/crdt';
-import { MemberCountBarrier, Members, type MembersOptions, READY_MS, type ReadyOptions } from '../membership/index.ts';
+import { MemberCountBarrier, Members, type MembersOptions, type ReadyOptions } from '../membership/index.ts';
 import { parseAddress } from '../protocol/addresses.ts';
 import { CoreError } from '../protocol/errors.ts';
 import type { HealthSource } from '../protocol/health.ts';
@@ -58,6 +58,7 @@ export interface StoreTypes<T = Json> {
 
 const PORTS_TRIED = 10;
 const READY_POLL_MS = 50;
+const READY_LOG_MS = 10_000;
 /** The largest frame between peers. A key's whole state is sent in one frame to a peer that lacks it. */
 const STATE_BYTES_MAX = 512 * 1024 * 1024;
 const STORES = {
@@ -201,12 +202,27 @@ export class DataNode implements AsyncDisposable {
    * Waits until `members` processes are present, including this one, and this one has their data. For stores with
    * `replicas`, that is its own partitions.
    *
-   * Rejects with `timed-out` after `timeoutMs`, and with `unavailable` if the process is draining or its disk has
+   * It logs what it waits for. Rejects with `timed-out` after `timeoutMs`, if that is set, and with `unavailable` if the process is draining or its disk has
    * failed.
    */
   async ready(given: ReadyOptions = {}): Promise<void> {
     const options = { ...given, members: expectCount('members', given.members ?? 1) };
-    const { signal, timeoutMs = READY_MS } = options;
+    const log = (): void => {
+      const isPresent = this.#barrier.has(options.members);
+      const reason = isPresent ? this.#host.obstacle : this.#barrier.missing().message;
+      this.#env.log.warn('ready() is waiting', { members: options.members, reason });
+      timer = after(this.#env, READY_LOG_MS, log);
+    };
+    let timer = after(this.#env, READY_LOG_MS, log);
+    try {
+      await this.#untilReady(options);
+    } finally {
+      timer[Symbol.dispose]();
+    }
+  }
+
+  async #untilReady(options: ReadyOptions): Promise<void> {
+    const { signal, timeoutMs = Number.POSITIVE_INFINITY } = options;
     const host = this.#host;
     const deadline = host.monotonic() + timeoutMs;
     await this.#barrier.until(options);
@@ -226,6 +242,11 @@ export class DataNode implements AsyncDisposable {
           retryable: true,
         });
     }
+  }
+
+  /** Contacts further seeds. */
+  seek(seeds: readonly string[]): void {
+    if (this.#stopping === undefined) this.#members.seek(seeds);
   }
 
   /** Calls `listener` when the connection to another process closes. */

@@ -1,4 +1,4 @@
-export { MemberCountBarrier, READY_MS, type ReadyOptions } from './member-count-barrier.ts';
+export { MemberCountBarrier, type ReadyOptions } from './member-count-barrier.ts';
 export { GOSSIP_DEFAULTS, type MemberChange, Members, type MembersOptions, type MemberView } from './members.ts';
 export { checkedPackets, type PacketSeal } from './packet-seal.ts';
 export { type PacketContext, packetsOf } from './packets.ts';

@@ -34,9 +34,21 @@ test('rejects with the current members on timeout, or reports the abort', async 
   await expect(stopped).rejects.toMatchObject({ code: 'stopped' });
 });
 
+test('has no deadline by default, and logs what is missing', async () => {
+  const apps = new SimApps('ab');
+  await apps.untilAllMet();
+  let isSettled = false;
+  const ready = apps.world.node('a').call(() => apps.running.get('a')!.ready({ members: 3 }));
+  void ready.finally(() => (isSettled = true)).catch(() => {});
+  await apps.world.run({ forMs: 65_000 });
+  expect({ isSettled, logged: apps.world.marks.get('ready() is waiting') }).toEqual({ isSettled: false, logged: 6 });
+});
+
 test('does not blame the seeds while a member’s data is in flight', async () => {
   const { world } = new SimApps('a');
   const [present, seen] = [() => ['a'], () => ['a', 'b']];
-  const ready = world.node('a').call((env) => new MemberCountBarrier(env, present, seen).until({ members: 2 }));
+  const ready = world
+    .node('a')
+    .call((env) => new MemberCountBarrier(env, present, seen).until({ members: 2, timeoutMs: 5000 }));
   await expect(world.settle(ready)).rejects.toThrow('the data of b has not arrived yet');
 });

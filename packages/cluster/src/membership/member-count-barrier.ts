@@ -6,12 +6,10 @@ import { Waiter, WaitingList, type WaitOptions } from '../protocol/waiting-list.
 export interface ReadyOptions extends WaitOptions {
   /** The number of processes to wait for, including this one. Default 1. */
   readonly members?: number | undefined;
-  /** Milliseconds after which the wait rejects with `timed-out`. Default 30,000. */
+  /** Milliseconds after which the wait rejects with `timed-out`. Default: no limit. */
   readonly timeoutMs?: number | undefined;
 }
 
-/** The default of `ReadyOptions.timeoutMs`. */
-export const READY_MS = 30_000;
 const WAITING_MAX = 1000;
 
 class Awaited extends Waiter<void> {
@@ -37,7 +35,7 @@ export class MemberCountBarrier implements Disposable {
   ) {
     this.#seen = seen;
     this.#present = present;
-    this.#waiting = new WaitingList(env, WAITING_MAX, () => this.#missing());
+    this.#waiting = new WaitingList(env, WAITING_MAX, () => this.missing());
   }
 
   /**
@@ -46,10 +44,14 @@ export class MemberCountBarrier implements Disposable {
    */
   until({ members = 1, ...options }: ReadyOptions): Promise<void> {
     const awaited = new Awaited(members);
-    const refusal = this.#waiting.enter(awaited, options, READY_MS);
+    const refusal = this.#waiting.enter(awaited, options, Number.POSITIVE_INFINITY);
     if (refusal !== undefined) return Promise.reject(refusal);
     this.look();
     return awaited.promise;
+  }
+
+  has(members: number): boolean {
+    return this.#present().length >= members;
   }
 
   /** Checks the waiters again. Call it when a process has joined. */
@@ -63,14 +65,15 @@ export class MemberCountBarrier implements Disposable {
     this.#waiting.stop(({ what }) => new CoreError('stopped', `${what}: this node was stopped`));
   }
 
-  #missing(): CoreError {
+  /** Says why fewer processes are present than expected. */
+  missing(): CoreError {
     const present = this.#present();
     const there =
       present.length === 1 ? `only this process, ${present[0]}, is present` : `present: ${present.join(', ')}`;
     const coming = this.#seen().filter((each) => !present.includes(each));
     const advice =
       coming.length > 0
-        ? `the data of ${coming.join(', ')} has not arrived yet: raise timeoutMs, or check that the port is open for TCP`
+        ? `the data of ${coming.join(', ')} has not arrived yet: wait longer, or check that the port is open for TCP`
         : 'check that the other processes list one of these as a seed, use the same cluster name and key, and have the port open for both UDP and TCP';
     return new CoreError('unavailable', `${there}; ${advice}`);
   }

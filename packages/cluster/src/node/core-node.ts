@@ -3,6 +3,7 @@ import type { Client } from '../client/client.ts';
 import type { ClientOptions } from '../client/options.ts';
 import type { Core, WholeNode } from '../core/core.ts';
 import type { CoreStatus } from '../protocol/statuses.ts';
+import type { CrdtPeers } from './backup/crdt-hosts.ts';
 import type { NodeRanges } from './node-ranges.ts';
 
 /** A running node of the consistent core. */
@@ -11,6 +12,8 @@ export interface CoreNode extends AsyncDisposable, WholeNode {
   readonly core: Core;
   /** Direct access to the transactional key-value store from this process. */
   readonly ranges: NodeRanges;
+  /** The data addresses of the members, for a node with CRDT stores. */
+  readonly crdtPeers: CrdtPeers;
   /** The address that the node listens on, with the actual port if 0 was configured. */
   readonly address: Address;
   /** The node's current status. */

@@ -26,7 +26,7 @@ import { RangeService } from '../ranges/range-service.ts';
 import { type DataDirectory, isFirstStart, openDataDirectory } from '../storage/index.ts';
 import { NodeTransport } from '../transport/index.ts';
 import type { ClientConnection, ClientHandler } from '../transport/types.ts';
-import { CrdtHosts } from './backup/crdt-hosts.ts';
+import { CrdtHosts, type CrdtPeers } from './backup/crdt-hosts.ts';
 import { takeBackup } from './backup/take-backup.ts';
 import type { CoreNodeConfig } from './config.ts';
 import { startCoreGroup } from './core-group.ts';
@@ -105,7 +105,13 @@ export class RunningNode implements CoreNode {
     this.#rollCall = this.#answerRollCalls();
     const transport = this.#transport;
     const isHost = this.#config.crdt !== undefined;
-    this.#crdtHosts = new CrdtHosts({ env: this.#env, directory: directory.path, transport, isHost });
+    this.#crdtHosts = new CrdtHosts({
+      env: this.#env,
+      directory: directory.path,
+      transport,
+      isHost,
+      members: () => this.#service.members,
+    });
     this.#started.push(() => this.#crdtHosts.close());
     const context: NodeContext = {
       env: this.#env,
@@ -261,6 +267,10 @@ export class RunningNode implements CoreNode {
 
   get ranges(): NodeRanges {
     return nodeRanges(this.#ranges, this.#service);
+  }
+
+  get crdtPeers(): CrdtPeers {
+    return this.#crdtHosts;
   }
 
   get address(): Address {

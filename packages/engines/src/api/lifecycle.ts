@@ -3,6 +3,7 @@ import { type Capability, capabilitiesOf } from '../ports/capabilities.ts';
 import type { EngineEnv } from '../runtime/async/time.ts';
 import { Context } from '../runtime/context.ts';
 import type { CoordinatorOptions } from '../runtime/options.ts';
+import { Startup } from '../runtime/startup.ts';
 import { checkFrom } from '../runtime/validation/arguments.ts';
 import type { CloseOptions } from './close-options.ts';
 
@@ -47,7 +48,7 @@ export abstract class CoordinatorLifecycle<Tx> implements AsyncDisposable {
 
   /** Creates missing tables or other resources. Idempotent: call it on deployment or on every start. */
   async prepare(): Promise<void> {
-    await this.#context.prepare();
+    await this.#context.state(Startup).run('prepare()', () => this.#context.prepare());
   }
 
   /**

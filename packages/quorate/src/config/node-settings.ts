@@ -19,7 +19,7 @@ export interface NodeSettings extends TlsSettings {
   readonly etcdPort: number;
   /** TCP and UDP port on which nodes replicate shared data. Default: none, which disables shared data on this node. */
   readonly dataPort: number | undefined;
-  /** Data addresses (`host:port`) of some other nodes, used to find the rest. Default: none. */
+  /** Data addresses (`host:port`) of further processes. The members of a cluster find each other. Default: none. */
   readonly dataSeeds: readonly string[];
   /**
    * Secret keys from `quorate data-key` that authenticate nodes and encrypt traffic on the data port. They must be the

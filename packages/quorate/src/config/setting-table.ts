@@ -29,7 +29,11 @@ export const settingTable: { readonly [K in keyof NodeSettings]-?: Setting } = {
     fallback: undefined,
     optional: true,
   },
-  dataSeeds: { kind: 'list', help: 'data addresses of some other nodes: host:port,…', fallback: [] },
+  dataSeeds: {
+    kind: 'list',
+    help: 'data addresses of further processes; members find each other: host:port,…',
+    fallback: [],
+  },
   dataKey: { kind: 'names', help: 'keys that encrypt traffic on the data port: key,…', fallback: [], isSecret: true },
   dataKeyFile: {
     kind: 'path',

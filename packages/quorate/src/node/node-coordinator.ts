@@ -1,6 +1,8 @@
 import type { Client } from '@quorate/cluster/client';
 import { type Coordinator, EngineError } from '@quorate/engines';
+import { attach, Startup } from '@quorate/engines/internal';
 import { type QuorateOptions, quorate } from '@quorate/engines/quorate';
+import { loginFrom } from '../client/login.ts';
 
 interface ClientOptions {
   /** Aborts this call's wait for a quorum. */
@@ -14,22 +16,39 @@ interface ClientOptions {
 /** Options of `node.shared()`: those of `node.client()` and of the Quorate backend. */
 export interface NodeSharedOptions extends ClientOptions, QuorateOptions {}
 
+type Options = Omit<NodeSharedOptions, 'signal'>;
+
 interface Opened {
   readonly client: Client;
   readonly shared: Coordinator;
-  readonly options: QuorateOptions;
+  readonly options: Options;
 }
 
-/** Later options are ignored. Ignoring one of these would store plain text, or run work without its tenant. */
-const BINDING_OPTIONS = ['codec', 'context', 'around', 'onFailed'] as const;
+/** A later call may state what the first has left to these defaults. */
+const DEFAULTS: Options = {
+  prefix: 'quorate',
+  queueBacklogMax: 100_000,
+  handleSignals: true,
+  hotReload: false,
+  stats: true,
+  unencoded: false,
+};
 
-function sharedOf(opened: Opened, options: QuorateOptions): Coordinator {
-  const name = BINDING_OPTIONS.find((each) => options[each] !== undefined && options[each] !== opened.options[each]);
-  if (name === undefined) return opened.shared;
-  throw new EngineError(
-    'invalid-argument',
-    `node.shared() was first called without this ${name}: pass it to that call`,
-  );
+function sharedOf(opened: Opened, options: Options): Coordinator {
+  for (const [name, value] of Object.entries(options) as [keyof Options, unknown][])
+    if (value !== undefined && value !== (opened.options[name] ?? DEFAULTS[name]))
+      throw new EngineError(
+        'invalid-argument',
+        `node.shared() was first called without this ${name}: pass it to that call, or create another coordinator with quorate(await node.client(), options)`,
+      );
+  return opened.shared;
+}
+
+function open(client: Client, options: Options): Opened {
+  const { user: _user, password: _password, ...backendOptions } = options;
+  const shared = quorate(client, backendOptions);
+  attach(shared, 'node.shared()').state(Startup).waitsForBackend = true;
+  return { client, shared, options: options.user === undefined ? { ...options, ...loginFrom(process.env) } : options };
 }
 
 /** The one coordinator of an embedded node. It has its own client, so that bulk requests cannot delay renewals. */
@@ -43,11 +62,12 @@ export class NodeCoordinator {
   }
 
   /** Concurrent calls each wait with their own signal, and the first to connect wins. */
-  async get({ signal, user, password, ...options }: NodeSharedOptions = {}): Promise<Coordinator> {
+  async get({ signal, ...options }: NodeSharedOptions = {}): Promise<Coordinator> {
     if (this.#opened !== undefined) return sharedOf(this.#opened, options);
+    const { user, password } = options;
     const client = await this.#connect({ signal, ...(user !== undefined && { user, password }) });
     try {
-      this.#opened ??= { client, shared: quorate(client, options), options };
+      this.#opened ??= open(client, options);
       if (this.#isClosed) await this.close();
       return sharedOf(this.#opened, options);
     } finally {

@@ -39,7 +39,8 @@ export interface Sharing {
    * Waits until `members` processes are connected, including this one. By then this process has their data, and they
    * receive its writes. Use it when several processes start together.
    *
-   * Rejects with the code `timed-out` after `timeoutMs` (default: 30,000). The message says what is missing.
+   * It has no time limit by default, and logs every ten seconds what is missing. With `timeoutMs`, it rejects with the
+   * code `timed-out`.
    */
   ready(options?: ReadyOptions): Promise<void>;
   /** Returns this process's membership and replication statistics. */

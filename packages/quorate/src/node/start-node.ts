@@ -101,8 +101,8 @@ export interface RunningNode extends AsyncDisposable, Sharing {
   }): Promise<Client>;
   /**
    * Returns the coordinator for locks, leader election, cron jobs and the other database features, running on this
-   * cluster. Waits until there is a quorum. All calls return the same coordinator, made with the first call's options,
-   * and `stop()` closes it.
+   * cluster. Waits until there is a quorum. All calls return the same coordinator, and `stop()` closes it. A later call
+   * rejects if it passes an option, other than `signal`, that differs from the coordinator's.
    *
    * @example
    * const shared = await node.shared();
@@ -264,7 +264,7 @@ export async function startServer(given: StartNodeSettings, listeners?: Listener
       started.push(etcd);
       addresses.etcd ??= formatAddress(etcd.address);
     }
-    sharing = await startSharing(plainEnv, settings, { reachable: found, core: node.core });
+    sharing = await startSharing(plainEnv, settings, { reachable: found, core: node.core, peers: node.crdtPeers });
     if (sharing !== undefined) started.push(sharing);
     const data = sharing?.node;
     const { redisPort } = settings;

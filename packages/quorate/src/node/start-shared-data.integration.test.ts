@@ -87,3 +87,29 @@ test('nodes of different clusters warn when they share data', async () => {
       warnings: expect.arrayContaining([expect.stringContaining('a node of another cluster')]),
     });
 });
+
+test('members share their stores without seeds, and an empty one has the data when it has started', async () => {
+  const ports = { a: FIRST + 14, b: FIRST + 15, c: FIRST + 16 };
+  const initialCluster = Object.fromEntries(Object.entries(ports).map(([name, port]) => [name, `127.0.0.1:${port}`]));
+  const start = (name: keyof typeof ports) =>
+    startNode({
+      name,
+      dataDir: join(directory, name),
+      port: ports[name],
+      dataPort: 0,
+      initialCluster,
+      logLevel: 'error',
+    });
+  await using a = await start('a');
+  await a.store('carts', { type: 'set' }).add('ann', 'tea');
+  await a.stop();
+  await using b = await start('b');
+  await b.store('carts', { type: 'set' }).add('ann', 'milk');
+  await using restarted = await start('a');
+  for (const node of [restarted, b]) {
+    await node.ready({ members: 2 });
+    expect(await node.store('carts', { type: 'set' }).get('ann')).toEqual(['milk', 'tea']);
+  }
+  await using c = await start('c');
+  expect(await c.store('carts', { type: 'set' }).get('ann')).toEqual(['milk', 'tea']);
+});

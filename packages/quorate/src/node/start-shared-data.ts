@@ -3,7 +3,7 @@
 import { resolve } from 'node:path';
 import { parseAddress } from '@quorate/cluster/client';
 import type { Core } from '@quorate/cluster/core';
-import { CRDT_DIRECTORY } from '@quorate/cluster/node';
+import { type CoreNode, CRDT_DIRECTORY } from '@quorate/cluster/node';
 import { DataClient, DataNode, StoreDisk } from '@quorate/cluster/store';
 import type { LiveData } from '@quorate/dashboard/cluster-api';
 import type { NodeEnv } from '@quorate/env/node';
@@ -15,6 +15,12 @@ import { givenKeys, openKeys } from './data-keys.ts';
 
 /** Timeout for the dashboard's queries to other processes. */
 const ASK_MS = 1200;
+
+interface Member {
+  readonly reachable: string;
+  readonly core: Core;
+  readonly peers: CoreNode['crdtPeers'];
+}
 
 export interface NodeSharing extends LiveData {
   readonly node: DataNode;
@@ -28,9 +34,9 @@ export interface NodeSharing extends LiveData {
 export async function startSharing(
   plainEnv: NodeEnv,
   settings: NodeSettings,
-  { reachable, core }: { readonly reachable: string; readonly core: Core },
+  { reachable, core, peers }: Member,
 ): Promise<NodeSharing | undefined> {
-  const { host, dataPort: port, redisPort, dataSeeds: seeds, clusterToken: cluster } = settings;
+  const { host, dataPort: port, redisPort, dataSeeds, clusterToken: cluster } = settings;
   const { replaceMs, acceptLossAfterMs, handoffTimeoutMs } = settings;
   const timeouts = { replaceMs, acceptLossAfterMs, handoffTimeoutMs };
   if (port === undefined) {
@@ -52,8 +58,10 @@ export async function startSharing(
       directories: [resolve(realDirectory(settings.dataDir), CRDT_DIRECTORY)],
     });
     const advertise = { host: reachable, port };
+    const seeds = dataSeeds.length > 0 ? dataSeeds : await peers.addresses();
     const addresses = { listen: { host, port }, advertise, seeds };
     const node = await DataNode.start(env, { cluster, ...addresses, disk, seal: keys, core, ...timeouts });
+    peers.announce(node.address, (others) => node.seek(others));
     const askOther: LiveData['askOther'] = async (address) => {
       using client = await DataClient.connect(env, parseAddress(address), ASK_MS);
       const [figures, siblings] = await Promise.all([client.ask({ ask: 'figures' }), client.ask({ ask: 'siblings' })]);

@@ -9,6 +9,14 @@ import { checkArgument } from '../support/input.ts';
 import { writeError, writeOutput } from '../support/output.ts';
 import { withSeconds } from '../support/terminal.ts';
 import { type ClientFlags, clientCommand, print, withClient } from '../support/with-client.ts';
+import {
+  alsoHolding,
+  applicationLock,
+  coordinatorOn,
+  type Held,
+  type LockFlags,
+  prefixOption,
+} from './application-lock.ts';
 import { showHolders } from './lock-holders.ts';
 
 interface RangeFlags {
@@ -117,11 +125,7 @@ function watchCommand(): Command {
  * Runs a program while a lock or leadership is held, and terminates it if that is lost. Without a program, waits for
  * Ctrl-C. Resolves with the exit status.
  */
-async function whileHeld(
-  held: { readonly token: number; readonly key: string; readonly signal: AbortSignal },
-  program: readonly string[],
-  signal: AbortSignal,
-): Promise<number> {
+async function whileHeld(held: Held, program: readonly string[], signal: AbortSignal): Promise<number> {
   const [command, ...rest] = program[0] === '--' ? program.slice(1) : program;
   if (command === undefined) {
     await new Promise<void>((resolve) => {
@@ -178,19 +182,23 @@ function passSignalsOn(child: ChildProcess): Disposable {
 }
 
 function lockCommand(): Command {
-  return clientCommand('lock', 'hold a lock while a program runs, or until Ctrl-C', [
+  return clientCommand('lock', "hold the application's and etcd's lock while a program runs, or until Ctrl-C", [
     'quorate lock backup -- ./backup.sh',
     'quorate lock backup --show',
   ])
     .argument('<name>')
     .argument('[program...]', 'program and arguments, after --; it receives the fencing token in QUORATE_TOKEN')
     .option('--ttl <seconds>', 'how long the lock stays held if this process crashes', wholeNumber(1), 10)
+    .addOption(prefixOption())
     .option('--show', 'list the holder and the waiters instead; exits with 1 if the lock is free', false)
-    .action(async (name: string, program: string[], flags: ClientFlags & { ttl: number; show: boolean }) => {
+    .action(async (name: string, program: string[], flags: ClientFlags & LockFlags & { show: boolean }) => {
       process.exitCode = await withClient(flags, async (client, signal) => {
-        if (flags.show) return await showHolders(client, name, signal);
+        if (flags.show) return await showHolders(client, name, flags, signal);
         const waiting = `waiting for the lock (quorate lock ${name} --show lists its holder)`;
-        await using lock = await withSeconds(waiting, () => client.lock(name, { ttlSeconds: flags.ttl, signal }));
+        await using shared = await coordinatorOn(client, flags);
+        const second = applicationLock(shared, name, flags);
+        await using first = await withSeconds(waiting, () => client.lock(name, { ttlSeconds: flags.ttl, signal }));
+        await using lock = await withSeconds(waiting, () => alsoHolding(first, second, signal));
         if (program.length === 0) print(`${lock.key}\ntoken ${lock.token}`);
         // The `await` is needed, because the lock is released when this function returns.
         return await whileHeld(lock, program, signal);
@@ -204,9 +212,10 @@ function electCommand(): Command {
     .argument('[value]', 'value that observers see while this process is the leader')
     .option('--observe', 'print each new leader instead of campaigning', false)
     .option('--ttl <seconds>', 'how long leadership lasts if this process crashes', wholeNumber(1), 10)
-    .action(async (name: string, value: string | undefined, flags: ClientFlags & { observe: boolean; ttl: number }) => {
+    .addOption(prefixOption())
+    .action(async (name: string, value: string | undefined, flags: ClientFlags & LockFlags & { observe: boolean }) => {
       process.exitCode = await withClient(flags, (client, signal) =>
-        flags.observe ? observe(client, name, signal) : lead(client, name, value ?? '', flags.ttl, signal),
+        flags.observe ? observe(client, name, signal) : lead(client, name, value ?? '', flags, signal),
       );
     });
 }
@@ -222,10 +231,12 @@ async function lead(
   client: Client,
   name: string,
   value: string,
-  ttlSeconds: number,
+  flags: LockFlags,
   signal: AbortSignal,
 ): Promise<number> {
-  await using leadership = await client.election(name).campaign(value, { ttlSeconds, signal });
+  await using shared = await coordinatorOn(client, flags);
+  await using first = await client.election(name).campaign(value, { ttlSeconds: flags.ttl, signal });
+  await using leadership = await alsoHolding(first, applicationLock(shared, name, flags), signal);
   print(`elected\ntoken ${leadership.token}`);
   return await whileHeld(leadership, [], signal);
 }

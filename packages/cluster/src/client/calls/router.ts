@@ -6,6 +6,7 @@ import type { Address } from '@quorate/env';
 import { ByteReader, BytesError, ByteWriter, withoutStack } from '@quorate/patterns/base';
 import { commandOfKind } from '../../commands/table.ts';
 import { formatAddress } from '../../protocol/addresses.ts';
+import { forKeys, keysOf } from '../../protocol/denials.ts';
 import { CoreError, isLeaderError } from '../../protocol/errors.ts';
 import { readFailure, withoutEtcdPrefix } from '../../protocol/failures.ts';
 import { coreError } from '../../protocol/messages.ts';
@@ -194,7 +195,7 @@ export class Router implements ServersOwner {
       // attempt may still be applied.
       else if (value.code === 'too-many-requests') call.refuse(value);
       // The state machine's result is final and covers all earlier attempts.
-      else call.reject(value);
+      else call.reject(forKeys(value, 'uses', keysOf(call.command)));
     } else call.resolve(value);
     if (call.retryPolicy === 'session') this.#owner.progressed();
   }

@@ -77,6 +77,12 @@ export class Reply {
     }
   }
 
+  /** The error, if the command has failed. */
+  get error(): CoreError | undefined {
+    const response = this.#response ?? (this.#bytes![0] === Kind.error ? this.value : undefined);
+    return response instanceof CoreError ? response : undefined;
+  }
+
   /** The response's revision, or its error, without decoding any keys. */
   get outcome(): number | CoreError {
     if (this.#response === undefined && this.#bytes![0] !== Kind.error) return new ByteReader(this.#bytes!, 1).uint();

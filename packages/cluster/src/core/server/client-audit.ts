@@ -86,7 +86,7 @@ export class ClientAudit {
     if (asked === undefined) return;
     // Skip redirects: the client retries on the leader, which audits the outcome.
     if (asked.isChange ? !isLeaderError(error) || error.outcome !== 'not-applied' : isAuthError(error)) {
-      this.#record(asked, { error: error.message });
+      this.#record(asked, { error: auditedText(error) });
     }
   }
 
@@ -110,6 +110,10 @@ export class ClientAudit {
     this.#audit({ protocol: 'native', address: this.#address, user: this.#user(), ...asked, ...outcome });
   }
 }
+
+/** An entry has the user and the keys in fields of their own. */
+const auditedText = ({ code, message }: CoreError): string =>
+  code === 'permission-denied' ? message.replace(/(?<=permission denied).*/s, '') : message;
 
 /** Describes a request for the audit log. Returns `undefined` if it is never audited or is malformed. */
 function described(operation: number, body: Uint8Array): Asked | undefined {

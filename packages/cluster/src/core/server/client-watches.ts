@@ -1,6 +1,7 @@
 import type { ByteReader } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import { readWatchRequest } from '../../protocol/codec/watches.ts';
+import { forKeys } from '../../protocol/denials.ts';
 import type { CoreError } from '../../protocol/errors.ts';
 import { coreError } from '../../protocol/messages.ts';
 import { Operation } from '../../protocol/operations.ts';
@@ -107,11 +108,11 @@ export class ClientWatches {
   #start(id: number, watch: Watch, request: WatchRequest, created?: WatchMessage): void {
     const core = this.#core();
     const refused = core.access.toReading(request);
-    if (refused !== undefined) return this.#refuse(id, refused);
+    if (refused !== undefined) return this.#refuse(id, forKeys(refused, 'reads', [request]));
     watch.handle = core.watch(request, (message) => {
       if (message.kind === 'canceled') {
         const rejection = core.access.toReading(request);
-        if (rejection !== undefined) return this.#refuse(id, rejection);
+        if (rejection !== undefined) return this.#refuse(id, forKeys(rejection, 'reads', [request]));
         this.#watches.delete(id);
         this.#sink.over(id);
       }

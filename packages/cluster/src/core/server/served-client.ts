@@ -12,6 +12,7 @@ import { encodeCommand } from '../../commands/encoding.ts';
 import { commandOfCode } from '../../commands/table.ts';
 import { readRange } from '../../protocol/codec/key-requests.ts';
 import { Kind, SESSION_FLAG } from '../../protocol/codec/kinds.ts';
+import { forKeys, forUser, isDenial } from '../../protocol/denials.ts';
 import { type ItemSink, ItemWriter, readItems } from '../../protocol/envelope.ts';
 import { CoreError, type Outcome } from '../../protocol/errors.ts';
 import { writeFailure } from '../../protocol/failures.ts';
@@ -290,7 +291,9 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Respons
     if (this.#closed) return;
     this.#trail?.answered(id, reply);
     if (reply.largeBytes > RESPONSE_BYTES_MAX) return this.refuse(id, responseTooLarge(reply.largeBytes, 'applied'));
-    reply.writeTo(this.#replies.begin(id, Status.ok));
+    const { error } = reply;
+    const named = isDenial(error) ? Reply.of(forUser(error, this.#core.access.name)) : reply;
+    named.writeTo(this.#replies.begin(id, Status.ok));
     this.#endAnswer(id, 'applied');
   }
 
@@ -315,7 +318,7 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Respons
   #ranged(id: number, request: RangeRequest): void {
     const rejection = this.#core.access.toReading(request);
     if (rejection !== undefined) {
-      if (!isRevisionProbe(request)) return this.refuse(id, rejection);
+      if (!isRevisionProbe(request)) return this.refuse(id, forKeys(rejection, 'reads', [request]));
       const { revision } = this.#backend;
       return this.#found(id, Reply.of({ kind: 'range', revision, kvs: [], more: false, count: 0 }));
     }
@@ -385,7 +388,8 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Respons
     if (this.#closed) return;
     this.#trail?.refused(id, error);
     this.#flushSoon();
-    writeFailure(this.#replies.begin(id, Status.error), error, this.#backend.addressOf(leader));
+    const named = forUser(error, this.#core.access.name);
+    writeFailure(this.#replies.begin(id, Status.error), named, this.#backend.addressOf(leader));
     this.#replies.end();
   }
 

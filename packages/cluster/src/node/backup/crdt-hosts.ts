@@ -1,10 +1,12 @@
 /**
- * Tells a member without CRDT stores which other members have them, so that it refuses a backup that would lack them.
- * A host announces itself on each new connection. The others store that, because the host may be down at the time of
- * a backup.
+ * Tells the members which of them have CRDT stores. A host announces its data address on each new connection, and the
+ * other hosts contact it there. A member without stores refuses a backup that would lack them. It stores the list of
+ * hosts, because a host may be down at the time of a backup.
  */
 import type { Env } from '@quorate/env';
+import { sleep } from '@quorate/env/async';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
+import { findAddress } from '../../protocol/addresses.ts';
 import type { MemberRecord } from '../../protocol/requests.ts';
 import { readText, replaceText } from '../../storage/text-file.ts';
 import { Channels } from '../../transport/channels.ts';
@@ -13,18 +15,32 @@ import type { PeerTransport } from '../../transport/types.ts';
 const FILE = 'crdt-hosts.txt';
 const EMPTY = new Uint8Array(0);
 const TIMEOUT_MS = 1000;
+const POLL_MS = 10;
 
 interface CrdtHostsParts {
-  readonly env: Pick<Env, 'disk' | 'log'>;
+  readonly env: Pick<Env, 'clock' | 'timers' | 'disk' | 'log'>;
   readonly directory: string;
   readonly transport: PeerTransport;
   readonly isHost: boolean;
+  readonly members: () => readonly MemberRecord[];
 }
 
-export class CrdtHosts {
+/** How the CRDT stores of a member find those of the others. */
+export interface CrdtPeers {
+  /** Resolves with the known data addresses once all other members have responded, or after a second. */
+  addresses(): Promise<string[]>;
+  /** Publishes this member's data address. Calls `seek` with those of the others, now and whenever one is announced. */
+  announce(address: string, seek: (addresses: readonly string[]) => void): void;
+}
+
+export class CrdtHosts implements CrdtPeers {
   readonly #parts: CrdtHostsParts;
   /** What the members have said since this one started. It overrides the file. */
   readonly #heard: Map<number, boolean> = new Map();
+  /** By member. Undefined if it has no stores, has not started them, or runs a release that does not tell. */
+  readonly #addresses: Map<number, string | undefined> = new Map();
+  #ownAddress: Uint8Array = EMPTY;
+  #seek: ((addresses: readonly string[]) => void) | undefined;
   /** The hosts in the file. Undefined until it has been read. */
   #stored: ReadonlySet<number> | undefined;
   /** Reads and writes of the file, one after the other. */
@@ -33,14 +49,40 @@ export class CrdtHosts {
   constructor(parts: CrdtHostsParts) {
     this.#parts = parts;
     const { transport, isHost } = parts;
-    transport.answer(Channels.crdtHosts, (_from, _payload, reply) => reply(Uint8Array.of(Number(isHost))));
-    if (isHost) {
-      transport.onReachable((peer, isReachable) => {
-        if (isReachable) transport.send(peer, Channels.crdtHosts, 'urgent', EMPTY);
-      });
-      return;
-    }
-    transport.receive(Channels.crdtHosts, (from) => this.#record(from, true));
+    transport.answer(Channels.crdtHosts, (_from, _payload, reply) =>
+      reply(Uint8Array.of(Number(isHost), ...this.#ownAddress)),
+    );
+    transport.receive(Channels.crdtHosts, (from, address) => this.#hear(from, true, address));
+    if (!isHost) return;
+    transport.onReachable((peer, isReachable) => {
+      if (!isReachable) return void this.#addresses.delete(peer);
+      transport.send(peer, Channels.crdtHosts, 'urgent', this.#ownAddress);
+      void this.#ask(peer);
+    });
+  }
+
+  async addresses(): Promise<string[]> {
+    const { env, members, transport } = this.#parts;
+    const hasResponded = ({ id }: MemberRecord): boolean => id === transport.self || this.#addresses.has(id);
+    const deadline = env.clock.monotonic() + TIMEOUT_MS;
+    // The list is empty while this node is joining.
+    while (!(members().length > 0 && members().every(hasResponded)) && env.clock.monotonic() < deadline)
+      await sleep(env, POLL_MS);
+    return this.#knownAddresses;
+  }
+
+  announce(address: string, seek: (addresses: readonly string[]) => void): void {
+    const { transport, members } = this.#parts;
+    this.#ownAddress = new TextEncoder().encode(address);
+    this.#seek = seek;
+    const peers = new Set([...this.#addresses.keys(), ...members().map(({ id }) => id)]);
+    peers.delete(transport.self);
+    for (const peer of peers) transport.send(peer as NodeId, Channels.crdtHosts, 'urgent', this.#ownAddress);
+    if (this.#knownAddresses.length > 0) seek(this.#knownAddresses);
+  }
+
+  get #knownAddresses(): string[] {
+    return [...this.#addresses.values()].filter((address) => address !== undefined);
   }
 
   /**
@@ -61,10 +103,18 @@ export class CrdtHosts {
   #ask(member: number): Promise<void> {
     return new Promise((resolve) =>
       this.#parts.transport.request(member as NodeId, Channels.crdtHosts, EMPTY, TIMEOUT_MS, (_error, reply) => {
-        if (reply !== undefined) this.#record(member, reply[0] === 1);
+        if (reply !== undefined) this.#hear(member, reply[0] === 1, reply.subarray(1));
         resolve();
       }),
     );
+  }
+
+  #hear(member: number, isHost: boolean, encodedAddress: Uint8Array): void {
+    if (!this.#parts.isHost) return this.#record(member, isHost);
+    const address = new TextDecoder().decode(encodedAddress);
+    const isValid = findAddress(address) !== undefined;
+    this.#addresses.set(member, isValid ? address : this.#addresses.get(member));
+    if (isValid) this.#seek?.([address]);
   }
 
   #record(member: number, isHost: boolean): void {

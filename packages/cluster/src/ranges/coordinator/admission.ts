@@ -2,6 +2,7 @@
 import { bytesFromBinary } from '@quorate/patterns/base';
 import type { CoreUsers } from '../../core/core.ts';
 import { KV_LIMITS } from '../../kv/store.ts';
+import { forKeys } from '../../protocol/denials.ts';
 import type { CoreError } from '../../protocol/errors.ts';
 import { type ClientRequest, failed, type Reply } from '../protocol/messages.ts';
 import { isEmptySpan, type Span } from '../protocol/spans.ts';
@@ -79,8 +80,10 @@ const ALL = { key: bytesFromBinary('kv/'), rangeEnd: bytesFromBinary('kv0') };
  */
 export function objectionToCaller(users: CoreUsers, request: ClientRequest): CoreError | undefined {
   if (!users.enabled && users.isBehind !== true && users.isUnknown !== true) return undefined;
-  const toReading = (span: Span): CoreError | undefined => users.objectionToReading(permissionFor(span));
-  const toWriting = (span: Span): CoreError | undefined => users.objectionToWriting?.(permissionFor(span));
+  const toReading = (span: Span): CoreError | undefined =>
+    naming(users.objectionToReading(permissionFor(span)), 'reads', span);
+  const toWriting = (span: Span): CoreError | undefined =>
+    naming(users.objectionToWriting?.(permissionFor(span)), 'writes', span);
   const toChecking = ({ key }: Check): CoreError | undefined => toReading({ start: key, end: '' });
   switch (request.kind) {
     case 'read':
@@ -107,6 +110,9 @@ function permissionFor({ start, end }: Span): { readonly key: Uint8Array; readon
   const limit = `${start.slice(0, terminator + 1)}\xff`;
   return start < limit && end <= limit ? { key: bytesFromBinary(`kv/${start.slice(1, terminator)}`) } : ALL;
 }
+
+const naming = (error: CoreError | undefined, use: 'reads' | 'writes', span: Span): CoreError | undefined =>
+  error && forKeys(error, use, [permissionFor(span)]);
 
 function firstOf<T>(items: readonly T[], objectionTo: (item: T) => CoreError | undefined): CoreError | undefined {
   for (const item of items) {

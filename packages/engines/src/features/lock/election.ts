@@ -3,11 +3,13 @@ import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { quietWhenClosed } from '../../runtime/shutdown.ts';
 import { checkFunction } from '../../runtime/validation/arguments.ts';
+import { type Warnings, WarningThrottle } from '../../runtime/warnings.ts';
 import type { AcquireOptions, Lock } from './lock.ts';
 import type { LockHandle } from './lock-handle.ts';
 
 /** The delay between two campaigns while the backend is unreachable. */
 const RETRY_MS = 1000;
+const WARNING_INTERVAL_MS = 60_000;
 
 /** A leader election. The leader's fencing token serves as its term number. Create it with `shared.election()`. */
 export class Election<Tx = never> {
@@ -15,20 +17,23 @@ export class Election<Tx = never> {
   readonly name: string;
   readonly #lock: Lock<Tx>;
   readonly #env: EngineEnv;
+  readonly #warnings: Warnings | undefined;
 
-  /** @internal */
-  constructor(lock: Lock<Tx>, env: EngineEnv) {
+  /** @internal @param warnings If set, a denied permission is reported there and retried. Otherwise it rejects. */
+  constructor(lock: Lock<Tx>, env: EngineEnv, warnings?: Warnings) {
     this.name = lock.name;
     this.#lock = lock;
     this.#env = env;
+    this.#warnings = warnings;
   }
 
   /**
    * Campaigns for leadership, and runs `lead` when elected. If `lead` ends while this instance is still the leader, its
    * result is returned.
    *
-   * If leadership is lost, `term.signal` aborts, and the instance campaigns again once `lead` has settled. Outages are
-   * retried, and permanent errors reject. `options.signal` ends the campaign, or asks the leader to stop.
+   * If leadership is lost, `term.signal` aborts, and the instance campaigns again once `lead` has settled. Outages and
+   * denied permissions are retried, and other errors reject. `options.signal` ends the campaign, or asks the leader to
+   * stop.
    *
    * At `close()`, a waiting candidate rejects with `closed`, which never becomes an unhandled rejection.
    */
@@ -39,6 +44,7 @@ export class Election<Tx = never> {
   async #run<T>(lead: (term: LockHandle<Tx>) => T | Promise<T>, options: AcquireOptions): Promise<T> {
     checkFunction('lead', lead);
     const { signal } = options;
+    const throttle = new WarningThrottle(this.#env.clock, WARNING_INTERVAL_MS);
     for (;;) {
       let end: 'not elected' | 'leading' | 'lost' = 'not elected';
       const serve = async (term: LockHandle<Tx>): Promise<T> => {
@@ -60,8 +66,12 @@ export class Election<Tx = never> {
       } catch (error) {
         if (has(end, 'leading')) throw error;
         if (has(end, 'not elected')) {
+          if (!(error instanceof EngineError)) throw error;
+          const waitsForGrant = this.#warnings !== undefined && error.reason === 'permission-denied';
           // The lease may have expired before `serve` could start.
-          if (!(error instanceof EngineError && (error.retryable || error.code === 'lease-lost'))) throw error;
+          if (!(waitsForGrant || error.retryable || error.code === 'lease-lost')) throw error;
+          if (waitsForGrant && throttle.isDue(this.name))
+            this.#warnings?.emit('QUORATE_LOCK', `election ${this.name} is waiting for a permission: ${error.message}`);
           await sleep(this.#env, RETRY_MS, signal);
         }
       }

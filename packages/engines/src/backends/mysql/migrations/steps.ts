@@ -1,5 +1,6 @@
 /** Runs the steps of a migration, without keeping the application's queries waiting behind them. */
-import { type EngineEnv, sleep } from '../../../runtime/async/time.ts';
+import { retry } from '../../../runtime/async/retry.ts';
+import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { LOCK_WAIT_MAX_MS, pauseAfter } from '../../sql/lock-waits.ts';
 import type { MigrationStep } from '../../sql/migrations.ts';
 import { has } from '../../sql/pool.ts';
@@ -23,16 +24,14 @@ export async function runStep(env: EngineEnv, client: MysqlClient, query: Query,
   const holds = async (condition: string | undefined): Promise<boolean> =>
     condition !== undefined && (await holding(query, [condition]))[0]!;
   if (await holds(step.isNeedless)) return;
-  for (let lockTimeouts = 0; ;) {
-    try {
-      return await sendImpatiently(client, withoutTimeout(step.sql));
-    } catch (error) {
-      if (await holds(step.isDone)) return;
-      if (isLocked(error)) await sleep(env, alignedPauseMs(env, pauseAfter(++lockTimeouts)));
-      else if (isConflict(error)) await sleep(env, CONFLICT_PAUSE_MS);
-      else throw error;
-    }
-  }
+  const attempt = (): Promise<void> =>
+    sendImpatiently(client, withoutTimeout(step.sql)).catch(async (error: unknown) => {
+      if (!(await holds(step.isDone))) throw error;
+    });
+  await retry(env, attempt, {
+    retryIf: (error) => isLocked(error) || isConflict(error),
+    delayMs: (failures, error) => (isLocked(error) ? alignedPauseMs(env, pauseAfter(failures)) : CONFLICT_PAUSE_MS),
+  });
 }
 
 /**
