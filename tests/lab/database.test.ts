@@ -18,13 +18,6 @@ const row = (page: Page, text: string): Locator => page.getByRole('row').filter(
 const button = (within: Page | Locator, name: string): Locator => within.getByRole('button', { name, exact: true });
 const reported = (page: Page, text: string): Promise<void> => page.getByRole('status').getByText(text).waitFor();
 
-async function confirm(page: Page, within: Page | Locator, name: string): Promise<void> {
-  await button(within, name).click();
-  await button(page.getByRole('dialog'), name).click();
-  // Rows stay in place while the pointer is over them.
-  await page.mouse.move(0, 0);
-}
-
 describe.skipIf(path === undefined)('a mounted dashboard, in a browser', { timeout: 300_000 }, () => {
   let shared: Coordinator;
   let server: Server;
@@ -80,7 +73,7 @@ describe.skipIf(path === undefined)('a mounted dashboard, in a browser', { timeo
     }
   });
 
-  test('shows a queue’s counts and charts, and finds and redrives a dead letter', async () => {
+  test('shows a queue’s counts and charts, and finds a dead letter', async () => {
     const { dead } = await shared.queue('emails').counts();
     await open('');
     await page.getByRole('link', { name: `Dead letters ${dead + 2}` }).click();
@@ -96,90 +89,43 @@ describe.skipIf(path === undefined)('a mounted dashboard, in a browser', { timeo
     await page.getByRole('main').getByRole('searchbox').fill('etimedout');
     await page.keyboard.press('Enter');
     await page.getByText(`Searched ${dead} jobs.`).waitFor();
-    const found = page.getByRole('region', { name: 'Dead letters' }).getByRole('row');
+    const found = page.getByRole('region', { name: /^Dead letters that match/ }).getByRole('row');
     expect(await found.filter({ hasText: '550 mailbox' }).count()).toBe(0);
     await found.filter({ hasText: 'ETIMEDOUT' }).first().getByRole('link').click();
     await page.getByRole('region', { name: 'Payload' }).getByText('@example.com').waitFor();
-    await button(page, 'Redrive').click();
-    await page.getByText('Waiting', { exact: true }).waitFor();
-    expect((await shared.queue('emails').counts()).dead).toBe(dead - 1);
-
-    await open('queues?queue=emails&state=dead');
-    await confirm(page, page, 'Redrive all');
-    await page.getByText('No dead letters').waitFor();
   });
 
-  test('pages through jobs, cancels one after confirmation, and pauses the queue', async () => {
-    const queue = shared.queue('thumbnails');
+  test('pages through jobs, closes a dialog with Escape, and sorts queues', async () => {
     await open('queues?queue=thumbnails');
     await page.getByRole('link', { name: 'Next page' }).click();
     await button(row(page, 'photo-25.jpg'), 'Cancel job').click();
     await page.keyboard.press('Escape');
-    await confirm(page, row(page, 'photo-26.jpg'), 'Cancel job');
-    await reported(page, 'Cancelled the job');
-    expect((await queue.list('cancelled')).jobs).toMatchObject([{ data: { file: 'photo-26.jpg' } }]);
-    await page.getByRole('link', { name: 'Cancelled 1' }).waitFor();
-    await confirm(page, page, 'Pause');
-    await button(page, 'Resume').waitFor();
-    expect((await queue.counts()).isPaused).toBe(true);
-  });
-
-  test('sends a signal to a workflow from its timeline', async () => {
-    const returns = shared.workflow('returns', async (wf) => {
-      await wf.step('print label', () => 'label 12');
-      return wf.receive('parcel');
-    });
-    await using _ = returns.work();
-    await returns.start('order-7');
-    await open('workflows?workflow=returns&run=order-7');
-    await row(page, 'parcel').waitFor();
-    await button(page, 'Send signal').click();
-    await page.getByLabel('Value as JSON').fill('{"grams": 800}');
-    await button(page.getByRole('dialog'), 'Send signal').click();
-    await reported(page, 'The run has received parcel');
-    expect(await returns.result('order-7')).toEqual({ grams: 800 });
-  });
-
-  test('sorts queues, acts on selected jobs, and deletes a queue', async () => {
-    const queue = shared.queue('reminders');
-    await queue.addMany(['a', 'b', 'c'].map((id) => ({ id, data: id, delayMs: 3_600_000 })));
+    await page.getByRole('dialog').waitFor({ state: 'detached' });
     await open('queues');
     await page.getByRole('combobox', { name: 'Order' }).selectOption('dead');
     await page.waitForURL(/sort=dead/);
-    await open('queues?queue=reminders&state=delayed');
-    await page.getByRole('checkbox', { name: 'Select all on this page' }).check();
-    await page.getByRole('checkbox', { name: 'Select b', exact: true }).uncheck();
-    await button(page, 'Run now (2)').click();
-    await reported(page, 'Applied to 2 jobs');
-    expect((await queue.list('delayed')).jobs).toMatchObject([{ id: 'b' }]);
-    await confirm(page, page, 'Delete queue');
-    await reported(page, 'Deleted reminders with 3 jobs');
-  });
-
-  test('runs and resumes cron jobs, and retries sagas and outbox messages', async () => {
-    await open('cron');
-    await confirm(page, row(page, 'purge-sessions'), 'Resume');
-    await button(row(page, 'purge-sessions'), 'Pause').waitFor();
-    await confirm(page, row(page, 'nightly-report'), 'Run now');
-    await reported(page, 'Requested a run');
-    expect((await shared.cronJobs()).find(({ name }) => name === 'nightly-report')?.runs).toHaveLength(1);
-
-    await open('sagas');
-    await button(row(page, 'the carrier has no capacity'), 'Retry').click();
-    await reported(page, 'Resumed order-9');
-    expect(await shared.openSagas()).toMatchObject([{ state: 'running' }]);
-
-    await open('outboxes?outbox=webhooks');
-    await confirm(page, row(page, 'order-7'), 'Retry');
-    await reported(page, 'Requeued 1 dead letter');
-    await row(page, 'order-8').getByRole('link').click();
-    await page.getByRole('region', { name: 'Body' }).waitFor();
-    await confirm(page, page, 'Drop');
-    await page.getByText('No dead letters').waitFor();
-    expect(await shared.outboxes()).toMatchObject([{ waiting: 1, parked: 0 }]);
-
     await open('locks');
     await row(page, 'invoices').waitFor();
+  });
+
+  test.each([1280, 390])('shows every column, and most of an error, at %i pixels with long ids', async (width) => {
+    const error = 'the payment provider has answered 503 Service Unavailable for the merchant account eu-west';
+    const workflow = shared.workflow(`settlements-${width}`, async (_wf, _input: string) => {
+      throw Object.assign(new Error(error), { retryable: false });
+    });
+    await workflow.start(`order-${'7f3a9c1e-'.repeat(7)}`, 'x'.repeat(200), { key: `tenant-${'acme'.repeat(9)}` });
+    await workflow.work().stopWhenEmpty();
+    await page.setViewportSize({ width, height: 800 });
+    onTestFinished(() => page.setViewportSize({ width: 1200, height: 800 }));
+    await open(`workflows?workflow=${workflow.name}&state=failed`);
+    const list = page.getByRole('region', { name: 'Failed runs' });
+    const hiddenPixels = (part: Locator) =>
+      part.evaluate((box) => Math.max(box.scrollWidth - box.clientWidth, box.scrollHeight - box.clientHeight));
+    expect([await hiddenPixels(list), await hiddenPixels(list.getByText(error))]).toEqual([0, 0]);
+    expect((await page.locator('main h3').allTextContents()).slice(0, 2)).toEqual([
+      'Errors, most frequent first',
+      'Failed runs',
+    ]);
   });
 
   test('shows service instances, cells and pinned tenants', async () => {
@@ -241,7 +187,7 @@ describe.skipIf(path === undefined)('a mounted dashboard, in a browser', { timeo
   test('offers no actions to a read-only user', async () => {
     await open('queues?queue=emails', '/support/');
     expect(await page.getByRole('banner').textContent()).toBe('SupportmemoryRead-only');
-    expect(await page.locator('main button:not(.excerpt)').allTextContents()).toEqual(['Search']);
+    expect(await page.locator('main button:not(.excerpt)').allTextContents()).toEqual(['Search', 'Apply']);
   });
 
   test('causes no script errors or content security policy violations', () => {

@@ -4,7 +4,7 @@ import { clusterSearches, type SearchedCore } from './cluster/search.ts';
 import type { ClusterStatus } from './cluster/status.ts';
 import { abridged, fullText } from './excerpts.ts';
 import { viewOrInvalidFilters, withFixedTimes } from './invalid-filters.ts';
-import { HttpError, notFound, required, type Section, type Shared } from './section.ts';
+import { HttpError, notFound, required, type Section, type SectionAction, type Shared } from './section.ts';
 import { allSections } from './sections/all.ts';
 import { featureChecks, membersCheck } from './sections/overview/checks.ts';
 import { overviewSection } from './sections/overview/section.ts';
@@ -77,10 +77,9 @@ export class DashboardApi {
   }
 
   async preview(params: Params): Promise<Preview> {
-    const { previews = {} } = this.#section(params);
-    const name = required(params, 'action');
-    if (!Object.hasOwn(previews, name)) throw notFound(`There is no preview of the action ${name}.`);
-    return inTime(previews[name]!(this.#shared, params));
+    const { preview } = this.#action(params);
+    if (preview === undefined) throw notFound(`There is no preview of the action ${params['action']}.`);
+    return inTime(preview(this.#shared, params));
   }
 
   async #read(params: Params): Promise<View> {
@@ -97,9 +96,16 @@ export class DashboardApi {
   }
 
   async act(params: Params): Promise<string> {
-    const [{ actions = {} }, name] = [this.#section(params), required(params, 'action')];
+    return this.#action(params)
+      .run(this.#shared, params)
+      .finally(() => this.#actionsDone++);
+  }
+
+  #action(params: Params): SectionAction {
+    const { actions = {} } = this.#section(params);
+    const name = required(params, 'action');
     if (!Object.hasOwn(actions, name)) throw notFound(`There is no action ${name}.`);
-    return actions[name]!(this.#shared, params).finally(() => this.#actionsDone++);
+    return actions[name]!;
   }
 
   #section(params: Params): Section {

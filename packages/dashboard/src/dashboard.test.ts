@@ -93,11 +93,11 @@ test.each<[Params, number]>([
   [{ api: 'view', section: 'queues', queue: 'a\0' }, 400],
   [{ api: 'view', section: 'queues', search: 'a'.repeat(9000) }, 414],
   [{ ...PAUSE, action: 'constructor' }, 404],
-  [{ ...PAUSE, action: 'purge', state: 'waiting' }, 400],
+  [{ ...PAUSE, action: 'delete', state: 'waiting' }, 400],
   [{ api: 'view', section: 'queues', sort: 'constructor' }, 400],
-  [{ ...PAUSE, action: 'cancel-all', state: 'dead' }, 400],
-  [{ ...PAUSE, action: 'selection', each: 'cancel', rows: '{' }, 400],
-  [{ ...PAUSE, action: 'selection', each: 'constructor', rows: '[]' }, 400],
+  [{ ...PAUSE, action: 'cancel', state: 'gone', asOf: '1' }, 400],
+  [{ ...PAUSE, action: 'cancel', rows: '{' }, 400],
+  [{ ...PAUSE, action: 'delay', rows: '[]' }, 400],
   [{ ...PAUSE, action: 'redrive', job: 'gone', seen: 'dead.1.0' }, 409],
   [{ ...PAUSE, action: 'redrive', job: 'gone' }, 400],
   [{ ...PAUSE, queue: 'workflow/orders' }, 404],
@@ -227,7 +227,7 @@ test('a run shows its trigger and what it waits for, and a stream whom its group
   await trigger.stopWhenCaughtUp();
   await orders.work().stopWhenEmpty();
   const run = JSON.stringify(await viewOf('workflows', { workflow: 'orders', run: '7' }));
-  expect(run).toMatch(/event 1 of stream parcels.*waitFor key track-1 of stream parcels/);
+  expect(run).toMatch(/event 1 of parcels.*waitFor.*key track-1 of parcels/);
   const stream = JSON.stringify(await viewOf('streams', { stream: 'parcels' }));
   expect(stream).toMatch(/Trigger of workflow orders.*Waits of workflow orders/);
 });

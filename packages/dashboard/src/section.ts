@@ -12,14 +12,33 @@ export interface Section {
   isSupported?(shared: Shared): boolean;
   /** Describes the view that the parameters select. It must not change anything. */
   view(shared: Shared, params: Params): Promise<View>;
-  /** Each action returns a sentence about its effect, and throws if it had none. */
-  readonly actions?: Readonly<Record<string, (shared: Shared, params: Params) => Promise<string>>>;
-  /** What the action of the same name would do. It must not change anything. */
-  readonly previews?: Readonly<Record<string, (shared: Shared, params: Params) => Promise<Preview>>>;
+  /** By the name that its buttons have. */
+  readonly actions?: Readonly<Record<string, SectionAction>>;
   /** Looks up an id, a key or a tag for the search box. It must not take longer as the data grows. */
   find?(shared: Shared, term: string): Promise<Matches>;
   /** Tells the user what `find` compares, and what the pages list although it does not. */
   readonly searches?: { readonly covered?: string; readonly omitted?: string };
+}
+
+/** What a button applies to: one item, the checked rows of a table, or all items of a list. */
+export type ActionForm = 'one' | 'selection' | 'list';
+
+/** Something that an operator can do. The browser test of all actions performs it in each of its forms. */
+export interface SectionAction {
+  /** Default: only `one`. */
+  readonly forms?: readonly ActionForm[];
+  /** Describes what `run` would do. It must not change anything. */
+  preview?(shared: Shared, params: Params): Promise<Preview>;
+  /** Returns a sentence about its effect, and throws if it had none. */
+  run(shared: Shared, params: Params): Promise<string>;
+}
+
+export const ALL_FORMS: readonly ActionForm[] = ['one', 'selection', 'list'];
+
+/** @param item The parameter that names one item. */
+export function formOf(params: Params, item: string): ActionForm {
+  if (params[item] !== undefined) return 'one';
+  return params['rows'] === undefined ? 'list' : 'selection';
 }
 
 /** A page, as far as the search box is concerned. */

@@ -26,6 +26,9 @@ test.each([
   ['2 days ago', 48],
   ['3 Hours', 3],
   ['1w', 168],
+  ['last hour', 1],
+  ['the past 2 days', 48],
+  ['an hour ago', 1],
 ])('%j is an age', (text, hours) => {
   expect(parseTime(text, NOW)).toEqual({ at: new Date(Number(NOW) - hours * HOUR_MS), dependsOn: 'now' });
 });

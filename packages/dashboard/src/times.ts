@@ -18,10 +18,13 @@ const LONG_UNIT =
 /** A hundred years. */
 const AGE_MAX_MS = 3_155_760_000_000;
 
-/** Parses an age such as `1h30m`, `-5m` or `2 days ago`. */
+/** Parses an age such as `1h30m`, `-5m`, `2 days ago` or `last hour`. */
 function ageOf(text: string): number | undefined {
   if (text === 'now') return 0;
-  const short = text.replace(/^-| ago$/g, '').replace(LONG_UNIT, (_, unit: string) => unit[0]!);
+  const short = text
+    .replace(/^(?:the )?(?:last|past) (?=\d)|^-| ago$/g, '')
+    .replace(/^(?:(?:the )?(?:last|past)|an?) /, '1')
+    .replace(LONG_UNIT, (_, unit: string) => unit[0]!);
   const ms = parseDuration(short.replace(/[\d.]+w/, (weeks) => `${7 * Number.parseFloat(weeks)}d`));
   // A bare number is a position in a stream.
   return short === '0' || ms === undefined || ms > AGE_MAX_MS ? undefined : ms;

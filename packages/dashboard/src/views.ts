@@ -61,6 +61,8 @@ export interface Action {
 /** What an action would do. */
 export interface Preview {
   readonly message: string;
+  /** Set if the action loses something. */
+  readonly isWarning?: boolean;
   /** Shown below the message. */
   readonly facts?: readonly Fact[];
   /** Added to the parameters of the action, so that it does exactly this. */
@@ -75,14 +77,22 @@ export interface Excerpt {
   readonly digest?: string;
 }
 
+export interface Count {
+  readonly kind: 'count';
+  readonly count: number;
+  /** Set if counting stopped at `count`. */
+  readonly isCapped?: boolean;
+  /** Applies unless the count is 0. */
+  readonly tone?: Tone;
+}
+
 /** A value in a table or a list of facts. Null is shown as a dash. */
 export type Value =
   | string
   | null
   | Link
   | Badge
-  /** `isCapped` means that counting stopped at `count`. `tone` applies unless the count is 0. */
-  | { readonly kind: 'count'; readonly count: number; readonly isCapped?: boolean; readonly tone?: Tone }
+  | Count
   /** Tables show a time relative to now, unless it `isExact`. */
   | { readonly kind: 'time'; readonly atMs: number; readonly isExact?: boolean }
   /** A bar of a timeline. Its ends are fractions of the whole. */
@@ -149,7 +159,7 @@ export interface Table {
   readonly title: string;
   readonly columns: readonly string[];
   readonly rows: readonly Row[];
-  /** Whether the cells make sense without their headings, so that a phone can show each row on several lines. */
+  /** Whether the cells make sense without their headings, which rows on several lines then leave out. */
   readonly isSummary?: boolean;
   /** Shown instead of a table without rows. */
   readonly empty: { readonly title: string; readonly hint?: string };
@@ -157,6 +167,8 @@ export interface Table {
   readonly search?: string | undefined;
   /** Says which part of the data the rows cover. */
   readonly note?: string | undefined;
+  /** Set if the rows are the matches in only a part of the data. The page continues with `next` until it has some. */
+  readonly isPartial?: boolean;
   /** Inputs that each set the parameter of their name. */
   readonly filters?: readonly Field[] | undefined;
   /** The parameter that selects the page, if the table has pages. */
@@ -189,7 +201,7 @@ export type Block =
   | History
   | { readonly kind: 'facts'; readonly facts: readonly Fact[] }
   | { readonly kind: 'text'; readonly title: string; readonly text: string; readonly tone?: Tone }
-  | { readonly kind: 'notice'; readonly text: string; readonly tone: Tone };
+  | { readonly kind: 'notice'; readonly text: string; readonly tone: Tone; readonly links?: readonly Link[] };
 
 export interface View {
   readonly title: string;

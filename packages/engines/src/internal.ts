@@ -4,15 +4,21 @@ export { allowPlainText, markAsTool } from './features/admin/plain-text.ts';
 export { featureOfLease, isIntakeQueue, isInternalQueue } from './features/inspection/internal-names.ts';
 export { timeOfList } from './features/inspection/options.ts';
 export { cronResumption, type Resumption, scheduleResumption } from './features/inspection/resumption.ts';
-export { listSagaIds, readSagas } from './features/inspection/sagas.ts';
+export { listSagaIds, readSagaEnding, readSagas } from './features/inspection/sagas.ts';
 export { Lock } from './features/lock/lock.ts';
 export { unblockKey } from './features/outbox/dead-letters.ts';
 export { type Check, Inspection, type Symptom, tally } from './features/problems/check.ts';
 export { checksFor } from './features/problems/problems.ts';
-export { deleteJobsAddedUntil, type JobChange, type Seen, SeenJobs } from './features/queue/management/seen-jobs.ts';
+export {
+  deleteJobsAddedUntil,
+  type JobChange,
+  type ListedJob,
+  type Seen,
+  SeenJobs,
+} from './features/queue/management/seen-jobs.ts';
 export { actionIdOf, actionQueueOf } from './features/queue/producer/stored-actions.ts';
-export { storedIdsOf } from './features/queue-jobs/job-ids.ts';
 export { listRegistered, pingRegistry, type RegistryEntry } from './features/registry/listing.ts';
+export { scheduleOfStarted } from './features/schedule/record.ts';
 export { describeErrorGroup, errorGroupOf } from './features/stats/error-groups.ts';
 export { writeStats } from './features/stats/samples.ts';
 export type { StatsSample } from './features/stats/types.ts';
@@ -21,7 +27,11 @@ export { isContract } from './features/workflow/contract.ts';
 export { type OperatorSignal, signalAsOperator } from './features/workflow/control/operator-signals.ts';
 export { SeenRuns } from './features/workflow/finding/seen-runs.ts';
 export { JOB_STATES } from './features/workflow/run-info.ts';
-export { queueOf as queueOfWorkflow, signalQueueOf } from './features/workflow/storage/format.ts';
+export {
+  jobIdOf as jobIdOfRun,
+  queueOf as queueOfWorkflow,
+  signalQueueOf,
+} from './features/workflow/storage/format.ts';
 export { ServerDrain } from './integrations/http/server-drain.ts';
 export { hostsOf, OpenError, parseBackendUrl, userOf, withoutSecrets } from './open/url.ts';
 export { INTAKE_PREFIX } from './ports/queue-intake.ts';

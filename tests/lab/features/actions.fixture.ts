@@ -85,7 +85,7 @@ export const ACTIONS: Scenarios = {
     await queue.add('unseen');
     expect((await all.confirm()).message).toMatch(/^Deleted 1 job\. .* still exists/);
     expect(await queue.counts()).toMatchObject({ waiting: 1, delayed: 0, cancelled: 0, isPaused: true });
-    expect((await (await open()).confirm()).message).toBe(`Deleted ${name} with 1 job.`);
+    expect((await (await open()).confirm()).message).toContain(`Deleted ${name} with 1 job.`);
     expect([await queue.schedules.get('yearly'), (await queue.counts()).isPaused]).toEqual([undefined, false]);
   },
 
@@ -179,7 +179,9 @@ export const ACTIONS: Scenarios = {
     await workflow.cancel('7');
     await expect.poll(() => workflow.counts(), QUICK).toMatchObject({ cancelled: 1 });
     const rewind = (await operator.open('workflows', { workflow: name, run: '7' })).button('Redrive from step');
-    expect((await rewind.preview({ step: 'payment#1' })).message).toMatch(/again.*"reserve stock".*"payment"/);
+    expect((await rewind.preview({ step: 'payment#1', afterUndone: 'repeat' })).facts![0]![1]).toMatch(
+      /again.*"reserve stock".*"payment"/,
+    );
   },
 
   async 'resuming a schedule says what starts now'({ shared, operator, name, expect }) {

@@ -3,13 +3,12 @@ import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { type Browser, type BrowserContext, chromium, type Locator, type Page } from 'playwright-core';
-import { startActors } from 'quorate/actors';
 import { dashboard } from 'quorate/dashboard';
 import type { Coordinator } from 'quorate/engines';
 import { memory } from 'quorate/engines/memory';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { path } from '../browser.fixture.ts';
-import { AMOUNT, clock } from './actions.fixture.ts';
+import { AMOUNT } from './actions.fixture.ts';
 import { fail, HOUR_MS, range, WAIT } from './scenario.fixture.ts';
 
 const button = (within: Page | Locator, name: string): Locator => within.getByRole('button', { name, exact: true });
@@ -140,17 +139,6 @@ describe.skipIf(path === undefined)('actions in a browser', () => {
     expect(await payments.result('7')).toEqual([{ amount: 1 }, { amount: 2 }]);
   });
 
-  test('Resume says that a run starts for the time that has passed', async () => {
-    const { schedules } = shared.admin.workflow('reports');
-    await schedules.put('often', { everyMs: 10 });
-    await schedules.pause('often');
-    const page = await open('schedules?workflow=reports');
-    await button(page, 'Resume').click();
-    await dialogSays(page, 'A run starts now');
-    await confirm(page, 'Resume');
-    await reported(page, 'Resumed often.');
-  });
-
   test('an event is skipped while it is being retried', async () => {
     const stream = shared.stream('events');
     await stream.append(['bad', 'good'].map((body) => ({ key: 'ann', body })));
@@ -164,17 +152,6 @@ describe.skipIf(path === undefined)('actions in a browser', () => {
     expect(await stream.deadLetters('ledger').status()).toMatchObject({ events: 1 });
   });
 
-  test('an actor is deleted although its alarm keeps changing its state', async () => {
-    await using actors = await startActors(shared, { clock }, { shards: 1, tls: false });
-    await actors.clock('big-ben').start();
-    const page = await open('actors?group=default&type=clock&id=big-ben');
-    await button(page, 'Delete').click();
-    await page.waitForTimeout(200);
-    await confirm(page, 'Delete');
-    await reported(page, 'Deleted clock big-ben.');
-    await page.getByText('No stored actors').waitFor();
-  });
-
   test('dead letters that fail again come back unchecked, and can be selected again', async () => {
     const queue = shared.queue('again');
     await queue.addMany(range(10).map((data) => ({ data })));
@@ -184,12 +161,65 @@ describe.skipIf(path === undefined)('actions in a browser', () => {
     const all = page.getByRole('checkbox', { name: 'Select all on this page' });
     await all.check();
     await button(page, 'Redrive (10)').click();
-    await reported(page, 'Applied to 10 jobs.');
+    await dialogSays(page, 'This redrives 10 jobs.');
+    await confirm(page, 'Redrive (10)');
+    await reported(page, 'Redrove 10 jobs.');
     await expect.poll(() => page.getByRole('checkbox', { checked: false }).count(), WAIT).toBe(11);
     await all.check();
     await button(page, 'Delete (10)').click();
+    await dialogSays(page, 'This deletes 10 jobs.');
     await confirm(page, 'Delete (10)');
     await expect.poll(() => queue.counts(), WAIT).toMatchObject({ dead: 0 });
+  });
+
+  test('a selection stays while newer dead letters push its rows off the page', async () => {
+    const queue = shared.queue('busy');
+    const addDeadLetters = async (prefix: string): Promise<void> => {
+      await queue.addMany(range(25).map((data) => ({ data, id: `${prefix}-${data}` })));
+      await queue.work(fail).stopWhenEmpty();
+    };
+    await addDeadLetters('old');
+    const page = await open('queues?queue=busy&state=dead');
+    await page.getByRole('checkbox', { name: 'Select all on this page' }).check();
+    await page.mouse.move(0, 0);
+    await addDeadLetters('new');
+    await page.getByText('The list has changed.').waitFor();
+    expect(await page.locator('tr[inert]').count()).toBe(0);
+    await button(page, 'Delete (25)').click();
+    await confirm(page, 'Delete (25)');
+    await reported(page, 'Deleted 25 jobs.');
+    expect((await queue.list('dead')).jobs.filter(({ id }) => id.startsWith('old'))).toEqual([]);
+  });
+
+  test('a dialog cannot be left while its action is in flight', async () => {
+    await shared.queue('slow').add(1);
+    const page = await open('queues?queue=slow');
+    const sent = Promise.withResolvers<void>();
+    await page.route(/api=action/, (route) => sent.promise.then(() => route.continue()));
+    await button(page, 'Pause').click();
+    await confirm(page, 'Pause');
+    await dialogSays(page, 'Working…');
+    for (const _ of range(2)) await page.keyboard.press('Escape');
+    expect([await page.getByRole('dialog').count(), await button(page, 'Go back').count()]).toEqual([1, 0]);
+    sent.resolve();
+    await reported(page, 'Paused slow.');
+  });
+
+  test('a search continues until it has a match, and only then says that nothing matches', async () => {
+    const queue = shared.queue('haystack');
+    for (const _ of range(2)) await queue.addMany(range(10_000).map((data) => ({ data })));
+    await queue.add('needle');
+    const page = await open('queues?queue=haystack&state=waiting&search=needle');
+    await page.getByRole('cell', { name: '"needle"' }).waitFor();
+    await (await open('queues?queue=haystack&state=waiting&search=thimble')).getByText('Nothing matches').waitFor();
+  });
+
+  test('a token after the fragment is taken, and leaves the address bar', async () => {
+    const page = await open('cron', '/node');
+    await page.evaluate(() => localStorage.clear());
+    await page.goto('/node#queues?sort=dead?token=current');
+    await expect.poll(() => new URL(page.url()).hash, WAIT).toBe('#queues?sort=dead');
+    expect(await page.evaluate(() => localStorage.getItem('quorate-token'))).toBe('current');
   });
 
   test('a job that a search has found in another state cannot be selected', async () => {
@@ -200,7 +230,8 @@ describe.skipIf(path === undefined)('actions in a browser', () => {
     const page = await open('queues?queue=mixed&state=dead&search=parcel');
     await page.getByRole('checkbox', { name: 'Select all on this page' }).check();
     await button(page, 'Redrive (1)').click();
-    await reported(page, 'Applied to 1 job.');
+    await confirm(page, 'Redrive (1)');
+    await reported(page, 'Redrove 1 job.');
     expect(await queue.counts()).toMatchObject({ waiting: 1, delayed: 1 });
   });
 
@@ -209,7 +240,7 @@ describe.skipIf(path === undefined)('actions in a browser', () => {
     const page = await open('workflows?workflow=imports');
     const since = page.getByLabel('Started from');
     for (const [typed, applied] of [
-      ['16:40', /^\d{4}-\d\d-\d\d 16:40:00 \+0[12]:00$/],
+      ['yesterday 16:40', /^\d{4}-\d\d-\d\d 16:40:00 \+0[12]:00$/],
       ['2027-01-08 9:00', /^2027-01-08 09:00:00 \+01:00$/],
       ['1h', /^\d{4}-.* \+0[12]:00$/],
     ] as const) {

@@ -57,10 +57,18 @@ export const BACKGROUND: Scenarios = {
     expect(saga.lines('History')).toContainEqual(expect.stringContaining('declined'));
     expect(saga.lines('History').filter((line) => !line.startsWith('20'))).toEqual([]);
     expect((await saga.button('Retry').click()).status).toBe(200);
-    expect(await first.selection('Retry').click()).toMatchObject({ message: 'Applied to 25 sagas.' });
+    expect(await first.selection('Retry').click()).toMatchObject({
+      message: expect.stringContaining('Resumed 25 sagas.'),
+    });
     await sagas.run(`${name}-later`, {});
     expect((await first.button('Retry all').click()).status).toBe(200);
     expect(await shared.admin.inspectSaga(name, `${name}-later`)).toMatchObject({ state: 'stuck' });
+  },
+
+  async 'a saga that has ended shows how'({ shared, operator, name, expect }) {
+    await shared.sagas(name, [{ name: 'pay', run: () => 'receipt 12' }]).run('7', {});
+    const { view, text } = await operator.open('sagas', { saga: name, id: '7' });
+    expect([view.badges, text]).toMatchObject([[{ text: 'Completed' }], expect.stringContaining('receipt 12')]);
   },
 
   async 'a lock shows its holder, apart from the leases of other features'({ shared, operator, name, expect }) {

@@ -71,6 +71,7 @@ describe.skipIf(path === undefined)('the dashboard in a browser', () => {
     const page = await open('queues?queue=stale&state=dead');
     await page.getByRole('checkbox', { name: 'Select all on this page' }).check();
     await button(page, 'Delete (3)').click();
+    await page.getByText('This deletes 3 jobs.').waitFor();
     const other = await open('queues?queue=stale&state=dead');
     await button(other, 'Redrive all').click();
     await button(other.getByRole('dialog'), 'Redrive all').click();
@@ -80,16 +81,20 @@ describe.skipIf(path === undefined)('the dashboard in a browser', () => {
     expect(await queue.counts()).toMatchObject({ waiting: 3 });
   });
 
-  test('a double click redrives one job, whose row keeps its place until the pointer leaves', async () => {
+  test('a double click redrives one job, and rows keep their places until the pointer leaves', async () => {
     const queue = await withDeadLetters('clicks');
     const page = await open('queues?queue=clicks&state=dead');
     const rows = page.locator('[aria-label="Dead letters"] tbody tr');
-    const before = await rows.locator('a').allTextContents();
-    await doubleClick(page, button(rows.first(), 'Redrive'), 'due again');
+    await button(rows.first(), 'Redrive').click();
+    await doubleClick(page, button(page.getByRole('dialog'), 'Redrive'), 'Redrove 1 job');
     expect(await queue.counts()).toMatchObject({ waiting: 1, dead: 2 });
-    expect(await rows.locator('a').allTextContents()).toEqual(before);
     await page.mouse.move(0, 0);
     await expect.poll(() => rows.count(), WAIT).toBe(2);
+    await rows.first().hover();
+    await queue.purge('dead');
+    await expect.poll(() => page.locator('tr[inert]').count(), WAIT).toBe(2);
+    await page.mouse.move(0, 0);
+    await expect.poll(() => rows.count(), WAIT).toBe(0);
   });
 
   test('a double click on Pause leaves a cron job paused', async () => {
@@ -133,20 +138,6 @@ describe.skipIf(path === undefined)('the dashboard in a browser', () => {
     expect(await page.getByRole('dialog').count()).toBe(0);
   });
 
-  test('a filter selects the runs that a bulk action cancels', async () => {
-    const imports = shared.workflow('imports', async () => {});
-    for (const id of ['a', 'b', 'c']) await imports.start(id, undefined, { tags: [id === 'c' ? 'other' : 'acme'] });
-    const page = await open('workflows?workflow=imports');
-    await page.getByLabel('Tag', { exact: true }).fill('acme');
-    await page.keyboard.press('Enter');
-    await page.getByRole('link', { name: 'Queued 2' }).waitFor();
-    await button(page, 'Cancel all').click();
-    await page.getByText('This cancels 2 runs.').waitFor();
-    await button(page.getByRole('dialog'), 'Cancel all').click();
-    await reported(page, 'Asked 2 runs to stop');
-    expect(await imports.get('c')).toMatchObject({ state: 'queued', cancelledAt: undefined });
-  });
-
   test('a seek reads a time in the zone of the browser, and shows its effect first', async () => {
     const stream = shared.stream('events');
     await stream.append(range(40).map((body) => ({ key: 'ann', body })));
@@ -157,7 +148,7 @@ describe.skipIf(path === undefined)('the dashboard in a browser', () => {
     await input.fill('2020-02-31');
     await page.getByText('a position, or a time such as').waitFor();
     await input.fill(new Date(Date.now() - 600_000).toLocaleString('sv', { timeZone: 'Europe/Berlin' }).slice(0, 16));
-    await page.getByText('It handles at least 20 events again.').waitFor();
+    await page.getByText('It handles 20 events again.').waitFor();
     await input.press('Enter');
     await reported(page, 'mail continues at position 1');
     expect(await stream.groups()).toMatchObject([{ lag: 40 }]);
@@ -199,18 +190,6 @@ describe.skipIf(path === undefined)('the dashboard in a browser', () => {
     }
     await row(page, 'photo-26.').getByTitle('Show all').click();
     await page.getByRole('dialog').getByText('end 26').waitFor();
-  });
-
-  test('the buttons of a wide table are in view without scrolling', async () => {
-    const queue = shared.queue('wide');
-    await queue.add('x'.repeat(100), { id: 'i'.repeat(100), key: 'k'.repeat(100) });
-    await queue.work(fail).stopWhenEmpty();
-    const page = await open('queues?queue=wide&state=dead');
-    await page.setViewportSize({ width: 900, height: 700 });
-    const table = page.locator('.scrolls[aria-label="Dead letters"]');
-    expect(await table.evaluate((element) => element.scrollWidth - element.clientWidth)).toBeGreaterThan(0);
-    const { x, width } = (await button(table, 'Redrive').boundingBox())!;
-    expect(x + width).toBeLessThan(900);
   });
 
   test('a visitor without access reads a sentence', async () => {

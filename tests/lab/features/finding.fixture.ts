@@ -67,7 +67,7 @@ export const FINDING: Scenarios = {
       .poll(() => operator.problems(name), WAIT)
       .toContainEqual(expect.stringMatching(/3 dead letters .* 2 no longer kept/));
     const list = await (await operator.open('overview', { figure: 'Dead letters' })).follow(name, 'Problems');
-    expect(list.table('Dead letters in this period: 1').rows).toMatchObject([{ id: 'c' }]);
+    expect(list.table('Dead letters that match: 1').rows).toMatchObject([{ id: 'c' }]);
     await queue.delete('c');
     expect((await operator.open('search', { search: name })).lines('Matches')).toEqual([
       expect.stringContaining('| Queue |'),
@@ -96,7 +96,7 @@ export const FINDING: Scenarios = {
     const table = async (params: Record<string, string>) =>
       (await operator.open('queues', { queue: name, state: 'dead', finishedSince, ...params })).table('Dead letters');
     expect(await table({})).toMatchObject({
-      title: 'Dead letters in this period: 2',
+      title: 'Dead letters that match: 2',
       rows: [{ id: 'c' }, { id: 'b' }],
       actions: ['Redrive all', 'Delete all'].map((label) => ({ label, params: { finishedSince } })),
     });

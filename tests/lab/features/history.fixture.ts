@@ -13,6 +13,11 @@ const legendOf = (screen: Screen, title: string): Record<string, number | null> 
       ?.series.map(({ label, overall }) => [label, overall]) ?? [],
   );
 
+const tablesOf = (screen: Screen): Table[] => [
+  ...screen.tables.filter(({ title }) => title.startsWith('Errors')),
+  ...historyOf(screen).tables,
+];
+
 const targetOf = ({ rows }: Table, row: number): Params => (rows[row]!.cells[0] as { to: Params }).to;
 
 const finalError = (message: string): Error => Object.assign(new Error(message), { retryable: false });
@@ -36,7 +41,7 @@ export const HISTORY: Scenarios = {
     expect((await operator.open('queues', { search: name })).lines()).toEqual([expect.stringMatching(/30 completed$/)]);
   },
 
-  async 'the errors of a queue are counted by group, and each leads to its jobs in all states'({
+  async 'the errors of a queue are counted by group, and each leads to the jobs that still have it'({
     shared,
     operator,
     name,
@@ -54,16 +59,18 @@ export const HISTORY: Scenarios = {
       )
       .stopWhenEmpty();
     await expect.poll(() => queue.counts(), WAIT).toMatchObject({ completed: 10, dead: 2 });
-    const [errors] = historyOf(await operator.open('queues', { queue: name, period: 'week' })).tables;
+    const [errors] = tablesOf(await operator.open('queues', { queue: name, period: 'week' }));
     expect(linesOf(errors!)).toEqual([
       expect.stringMatching(/^TypeError: no route to host \* \| 7 \| 0 \| 20.* \| 20.* \| no route to host \d/),
       expect.stringMatching(/^mailbox \* is full \| 0 \| 2 \|/),
     ]);
     const retried = await operator.open('queues', targetOf(errors!, 0));
-    expect(await retried.allLines('this error')).toEqual(range(7).map(() => expect.stringContaining('Completed')));
+    expect([retried.fact('Delayed'), retried.fact('Completed')]).toEqual(['0', '0']);
     const failed = await operator.open('queues', targetOf(errors!, 1));
-    expect(await failed.allLines('this error')).toEqual(range(2).map(() => expect.stringContaining('is full')));
-    expect(failed.table('this error').actions).toEqual([]);
+    expect(await failed.allLines('Dead letters that match: 2')).toEqual(
+      range(2).map(() => expect.stringContaining('is full')),
+    );
+    expect(failed.view.blocks[0]).toMatchObject({ text: expect.stringContaining('mailbox * is full') });
     await queue.purge('dead');
   },
 
@@ -75,11 +82,11 @@ export const HISTORY: Scenarios = {
     await using _ = workflow.work();
     for (const id of ['a', 'b', 'c']) await workflow.start(id, id !== 'c');
     await workflow.result('c');
-    const tables = async () => historyOf(await operator.open('workflows', { workflow: name })).tables;
+    const tables = async () => tablesOf(await operator.open('workflows', { workflow: name }));
     await expect.poll(async () => (await tables()).length, WAIT).toBe(2);
     const [errors, steps] = await tables();
     expect(linesOf(errors!)).toEqual([expect.stringMatching(/^HTTP 503 \| charge \|/)]);
-    const runs = async () => (await operator.open('workflows', targetOf(errors!, 0))).allLines('this error');
+    const runs = async () => (await operator.open('workflows', targetOf(errors!, 0))).allLines('runs');
     await expect.poll(async () => (await runs()).map((line) => line[0]).sort(), WAIT).toEqual(['a', 'b']);
     const reserve = async () => legendOf(await operator.open('workflows', targetOf(steps!, 1)), 'Throughput');
     await expect.poll(reserve, WAIT).toEqual({ Completed: 3, Retried: 0, Failed: 0 });
@@ -92,8 +99,8 @@ export const HISTORY: Scenarios = {
     });
     for (const order of range(3)) await workflow.start(`run-${order}`, order);
     await workflow.work().stopWhenEmpty();
-    const [errors] = historyOf(await operator.open('workflows', { workflow: name })).tables;
-    const runs = await (await operator.open('workflows', targetOf(errors!, 0))).allLines('this error');
+    const [errors] = tablesOf(await operator.open('workflows', { workflow: name }));
+    const runs = await (await operator.open('workflows', targetOf(errors!, 0))).allLines('runs');
     expect(runs.map((line) => line.slice(0, 5)).sort()).toEqual(['run-1', 'run-2']);
   },
 

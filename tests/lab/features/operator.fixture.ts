@@ -78,7 +78,8 @@ export class Screen {
     return this.view.blocks.filter((block) => block.kind === 'table');
   }
 
-  table(title: string | RegExp = /./): Table {
+  /** By default the first table, apart from that of the errors, which appears once they have been reported. */
+  table(title: string | RegExp = /^(?!Errors)/): Table {
     const table = this.tables.find((each) => each.title.match(title));
     if (table === undefined) throw new Error(`no table ${title} among ${this.tables.map((each) => each.title)}`);
     return table;

@@ -13,7 +13,9 @@ export const QUEUES: Scenarios = {
     expect(await operator.problems(name)).toEqual([expect.stringContaining('3 dead letters')]);
     const stale = await operator.open('queues', { queue: name, state: 'dead' });
     const job = await operator.open('queues', { queue: name, job: 'a' });
-    expect(await stale.button('Redrive all').click()).toMatchObject({ message: 'Redrove 3 jobs.' });
+    expect(await stale.button('Redrive all').click()).toMatchObject({
+      message: expect.stringContaining('Redrove 3 jobs.'),
+    });
     for (const button of [
       stale.selection('Delete'),
       stale.button('Delete all'),
@@ -31,7 +33,7 @@ export const QUEUES: Scenarios = {
     expect((await operator.open('queues', { queue: name, job: 'a2' })).text).toContain('Dead letter a1');
     const holder = await operator.open('queues', { queue: name, job: 'a1' });
     expect(await holder.button('Redrive its key').click()).toMatchObject({
-      message: expect.stringContaining('due again'),
+      message: expect.stringContaining('Redrove 1 job'),
     });
     expect((await queue.list('dead')).jobs).toMatchObject([{ id: 'b1' }]);
   },
@@ -45,7 +47,7 @@ export const QUEUES: Scenarios = {
     expect(await stale.button('Delete all').click()).toMatchObject({ message: 'Deleted 1 job.' });
     const fresh = await operator.open('queues', { queue: name, state: 'dead' });
     expect(fresh.table().rows).toMatchObject([{ id: 'unseen' }]);
-    expect(await fresh.selection('Delete').click()).toMatchObject({ message: 'Applied to 1 job.' });
+    expect(await fresh.selection('Delete').click()).toMatchObject({ message: 'Deleted 1 job.' });
   },
 
   async 'delaying a job adds an hour to its due time, once'({ shared, operator, name, expect }) {
@@ -53,7 +55,7 @@ export const QUEUES: Scenarios = {
     const id = await queue.add(1, { delayMs: 7 * 24 * HOUR_MS });
     const before = Number((await queue.get(id))!.runAt);
     const button = (await operator.open('queues', { queue: name, job: id })).button('Delay an hour');
-    expect(button.action.facts).toContainEqual([
+    expect((await button.preview()).facts).toContainEqual([
       'Due afterwards',
       { kind: 'time', atMs: expect.closeTo(before + HOUR_MS, -2) },
     ]);
@@ -95,9 +97,60 @@ export const QUEUES: Scenarios = {
     ]);
     const paused = await operator.open('queues', { queue: name });
     expect((await paused.button('Resume').click()).status).toBe(200);
-    expect(await paused.selection('Cancel').click()).toMatchObject({ message: 'Applied to 25 jobs.' });
+    expect(await paused.selection('Cancel').click()).toMatchObject({ message: 'Cancelled 25 jobs.' });
     expect(await paused.button('Cancel all').click()).toMatchObject({ message: 'Cancelled 5 jobs.' });
     expect((await paused.button('Delete queue').click()).message).toContain('31 jobs');
+  },
+
+  async 'selected dead letters of a key are redriven in its order'({ shared, operator, name, expect }) {
+    const queue = shared.queue<number>(name);
+    await queue.addMany(range(5).map((data) => ({ data, key: 'acme' })));
+    await queue.work(fail, { whenPoisoned: 'skip' }).stopWhenEmpty();
+    const order: number[] = [];
+    await using _ = queue.work(({ data }) => void order.push(data), { whenPoisoned: 'skip' });
+    await (await operator.open('queues', { queue: name, state: 'dead' })).selection('Redrive').click();
+    await expect.poll(() => order, WAIT).toEqual(range(5));
+  },
+
+  async 'cancelling a running job is a request, which marks the job'({ shared, operator, name, expect }) {
+    const queue = shared.queue(name);
+    const handled = Promise.withResolvers<void>();
+    await queue.add(1, { id: 'deaf' });
+    await using _ = queue.work(() => handled.promise);
+    await expect.poll(() => queue.counts(), WAIT).toMatchObject({ running: 1 });
+    const open = () => operator.open('queues', { queue: name, job: 'deaf' });
+    const { message } = await (await open()).button('Cancel job').click();
+    const { badges } = (await open()).view;
+    handled.resolve();
+    expect(message).toMatch(/^Cancellation requested/);
+    expect(badges).toMatchObject([{ text: 'Running' }, { text: 'Cancellation requested' }]);
+  },
+
+  async 'a key shows the dead letter that holds it, and only its own jobs'({ shared, operator, name, expect }) {
+    const queue = shared.queue(name);
+    await queue.addMany(['acme', 'acme', 'acme-eu', 'acme-eu'].map((key, data) => ({ id: `job-${data}`, data, key })));
+    await queue.work(fail).stopWhenEmpty();
+    const held = (await operator.open('queues', { queue: name })).lines('Keys that');
+    expect(held.sort()).toEqual(['acme | job-0 | out of stock', 'acme-eu | job-2 | out of stock'].sort());
+    const key = await operator.open('queues', { queue: name, key: 'acme' });
+    expect([key.fact('Dead'), key.fact('Waiting')]).toEqual(['1', '1']);
+    expect(key.view.blocks[0]).toMatchObject({ kind: 'notice', links: [{ to: { job: 'job-0' } }] });
+    expect(key.lines('Dead letters')).toEqual([expect.stringMatching(/^job-0 Holds its key/)]);
+  },
+
+  async 'failed and paused schedules are found among many, and link to their jobs'({ shared, operator, name, expect }) {
+    const queue = shared.queue(name);
+    for (const index of range(30)) await queue.schedules.put(`daily/t${index}.`, { cron: '0 0 1 1 *' });
+    await queue.schedules.pause('daily/t7.');
+    await queue.schedules.put('daily/t9.', { everyMs: 50 });
+    await using _ = queue.work(fail);
+    const ids = async (params: object) =>
+      (await operator.open('schedules', { queue: name, ...params })).table().rows.map(({ id }) => id);
+    await expect.poll(() => ids({ show: 'failed' }), WAIT).toEqual(['daily/t9.']);
+    expect([await ids({ show: 'paused' }), await ids({ search: 't17' })]).toEqual([['daily/t7.'], ['daily/t17.']]);
+    const [job] = (await queue.list('dead')).jobs;
+    expect((await operator.open('queues', { queue: name, job: job!.id })).fact('Schedule')).toBe('daily/t9.');
+    await queue.schedules.delete('daily/t9.');
   },
 
   async 'a long value is shortened in a list, and can be read in full'({ shared, operator, name, expect }) {

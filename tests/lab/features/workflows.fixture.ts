@@ -18,7 +18,7 @@ export const WORKFLOWS: Scenarios = {
       .poll(() => operator.problems(name), WAIT)
       .toEqual([expect.stringMatching(/6 failed runs.*out of stock/)]);
     const all = await (await operator.open('workflows', { search: name })).follow(name);
-    expect([all.fact('Failed'), all.fact('Completed'), all.lines().length]).toEqual(['6', '0', 6]);
+    expect([all.fact('Failed'), all.fact('Completed'), all.lines('runs').length]).toEqual(['6', '0', 6]);
     works = true;
     const tagged = await operator.open('workflows', { workflow: name, state: 'failed', tag: 'acme' });
     expect(await tagged.button('Redrive all').preview()).toMatchObject({ message: 'This continues 2 runs.' });
@@ -103,11 +103,75 @@ export const WORKFLOWS: Scenarios = {
     expect(screen.table('Children').rows).toMatchObject([{ depth: 0 }, { depth: 1 }]);
     expect(screen.lines('Children')[1]).toMatch(/^grow .*Completed.*green/);
     const rewind = screen.button('Redrive from step');
-    expect((await rewind.preview()).message).toMatch(/^Runs again with a new key: step "slow"\. Kept/);
+    expect((await rewind.preview()).facts![0]![1]).toMatch(/^Runs again with a new key: step "slow"\. Kept/);
     expect((await rewind.click()).status).toBe(200);
     await workflow.result('7');
     expect(calls).toEqual(['quick', 'slow', 'slow']);
     await Promise.all(workers.map((worker) => worker.stop()));
+  },
+
+  async 'Redrive all asks for the choice that its runs need, in the words of its fields'({
+    shared,
+    operator,
+    name,
+    expect,
+  }) {
+    const workflow = shared.workflow(name, (wf) =>
+      wf.step('pay', fail).catch((error: unknown) => wf.step('apologise', () => {}).then(() => Promise.reject(error))),
+    );
+    for (const id of ['a', 'b']) await workflow.start(id);
+    await workflow.work().stopWhenEmpty();
+    await sleep(20);
+    const all = (await operator.open('workflows', { workflow: name, state: 'failed' })).button('Redrive all');
+    const undecided = await all.preview();
+    expect(undecided).toMatchObject({
+      status: 400,
+      field: 'afterUndone',
+      message: expect.stringContaining('"apologise"'),
+    });
+    expect(undecided.message).not.toMatch(/fromStep|afterUndone/);
+    expect((await all.click({ afterUndone: 'repeat' })).message).toMatch(/^2 runs will continue/);
+  },
+
+  async 'a run is redriven after a later one of its key only if the operator says so'({
+    shared,
+    operator,
+    name,
+    expect,
+  }) {
+    const workflow = shared.workflow(name, (wf) => wf.step('pay', () => wf.id === 'later' || fail()));
+    for (const id of ['earlier', 'later']) await workflow.start(id, undefined, { key: 'acme' });
+    await workflow.work().stopWhenEmpty();
+    const redrive = (await operator.open('workflows', { workflow: name, run: 'earlier' })).button('Redrive');
+    expect(await redrive.click()).toMatchObject({
+      field: 'outOfOrder',
+      message: expect.stringMatching(/run later.*Continue it anyway/),
+    });
+    expect((await redrive.click({ outOfOrder: 'true' })).status).toBe(200);
+  },
+
+  async 'the tiles count the matches of a search, and an empty period is explained'({
+    shared,
+    operator,
+    name,
+    expect,
+  }) {
+    const workflow = shared.workflow(name, async (_wf, _input: string) => {});
+    for (const input of ['tea', 'lamp']) await workflow.start(input, `a ${input}`);
+    const found = await operator.open('workflows', { workflow: name, search: 'a lamp' });
+    expect([found.fact('Queued'), found.text]).toEqual([
+      '1',
+      expect.stringContaining('"search":"a lamp","state":"queued"'),
+    ]);
+    const errorsOf = async (params: object) =>
+      (await operator.open('workflows', { workflow: name, ...params }))
+        .table('runs')
+        .filters!.flatMap(({ error }) => error ?? []);
+    expect(await errorsOf({ since: '1h', until: '2h' })).toEqual([expect.stringContaining('end after it begins')]);
+    expect(await errorsOf({ since: new Date(Date.now() + HOUR_MS).toISOString() })).toEqual([
+      expect.stringContaining('future'),
+    ]);
+    expect(await errorsOf({ since: 'last hour' })).toEqual([]);
   },
 
   async 'a signal may be large, and its name is trimmed'({ shared, operator, name, expect }) {
@@ -167,11 +231,10 @@ export const WORKFLOWS: Scenarios = {
     await expect.poll(() => workflow.counts(), WAIT).toMatchObject({ stuck: 1 });
     const run = await operator.open('workflows', { workflow: name, run: 'broken' });
     expect(await run.button('Cancel run').click()).toMatchObject({
-      status: 409,
-      message: expect.stringContaining('broken is stuck again'),
+      message: expect.stringMatching(/Stuck again.*broken/),
     });
     const list = await operator.open('workflows', { workflow: name });
-    expect((await list.selection('Cancel').click()).message).toMatch(/^Applied to 1 run\..*broken is stuck again/);
+    expect((await list.selection('Cancel').click()).message).toMatch(/^Asked 2 runs to stop\. Stuck again.*broken/);
     await expect.poll(() => workflow.counts(), WAIT).toMatchObject({ stuck: 1, cancelled: 1 });
   },
 

@@ -1,7 +1,6 @@
 /** Runs the instances of the application that `quorate dev --app` names, and their dashboard. */
 import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { newAccessToken } from '@quorate/dashboard/cluster-api';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import type { DevNode, DevOptions } from './layout.ts';
 import type { SupervisedNode } from './supervised-process.ts';
@@ -35,7 +34,12 @@ export function expectApplicationFile(file: string): void {
 }
 
 /** Describes the processes. They use the base port and the next two, which no node uses. */
-export function planApplication(file: string, nodes: readonly DevNode[], options: DevOptions): Application {
+export function planApplication(
+  file: string,
+  nodes: readonly DevNode[],
+  options: DevOptions,
+  token: string,
+): Application {
   const { basePort, directory, tls } = options;
   const environment = {
     QUORATE_ENGINE: `quorate://${nodes.map(({ host, port }) => `${host}:${port}`).join(',')}`,
@@ -50,8 +54,6 @@ export function planApplication(file: string, nodes: readonly DevNode[], options
     startAttemptsMax: START_ATTEMPTS_MAX,
   });
   const dashboard = processOn(basePort, 'dashboard');
-  // The token is chosen here, so that the printed URL stays valid when the dashboard restarts.
-  const token = newAccessToken();
   return {
     dashboard: {
       ...dashboard,

@@ -1,6 +1,7 @@
 import { channel } from 'node:diagnostics_channel';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { shareToken } from 'quorate/internal/node/token-file';
 import { certify } from '../certificates/directory.ts';
 import { pluralize } from '../commands/support/pluralize.ts';
 import { onStopSignal } from '../commands/support/stop-signals.ts';
@@ -22,7 +23,9 @@ export async function runDev(options: DevOptions): Promise<number> {
   if (options.fresh) await expectStopped(options.directory);
   const nodes = prepareDevCluster(options);
   if (options.tls === true) await certifyAll(nodes, options);
-  const application = options.app === undefined ? undefined : planApplication(options.app, nodes, options);
+  // The printed token is valid on the dashboard of every node, and on that of the application.
+  const token = await shareToken(nodes.map(({ name }) => join(options.directory, name)));
+  const application = options.app === undefined ? undefined : planApplication(options.app, nodes, options, token);
   const clients = application === undefined ? [] : [...application.instances, application.dashboard];
   using output = new NodeOutput([...nodes, ...clients], options.verbose === true);
   return await new Promise((resolve) => {

@@ -5,10 +5,15 @@ import { queryOf } from '@quorate/gateways/internal';
 
 export const newAccessToken = (): string => randomBytes(24).toString('hex');
 
-/** Whether a request has the token in its header `x-quorate-token`, or in its query parameter `token`. */
-export function hasAccessToken({ headers, url = '' }: IncomingMessage, token: string): boolean {
+/** Returns the query parameter `token` of a request, or else its header `x-quorate-token`. */
+export function presentedToken({ headers, url = '' }: IncomingMessage): string | undefined {
   const presented = queryOf(url).get('token') ?? headers['x-quorate-token'];
-  return typeof presented === 'string' && isSameSecret(presented, token);
+  return typeof presented === 'string' ? presented : undefined;
+}
+
+export function hasAccessToken(request: IncomingMessage, token: string): boolean {
+  const presented = presentedToken(request);
+  return presented !== undefined && isSameSecret(presented, token);
 }
 
 /** Compares in constant time. */

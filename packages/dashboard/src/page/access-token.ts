@@ -35,17 +35,24 @@ async function accessOf(token: string): Promise<number> {
   return ((await response.json()) as Session).isReadOnly ? 1 : 2;
 }
 
-/** Stores the token of the URL, unless the stored one allows more. Call it once, when the page loads. Never rejects. */
+/** Users add the token to the end of the URL, which is after its fragment. */
+const IN_FRAGMENT = /[?&]token=([^?&]*)/;
+
+export const hasTokenInFragment = (): boolean => IN_FRAGMENT.test(location.hash);
+
+/** Stores the token of the URL, unless the stored one allows more. Never rejects. */
 export async function takeAccessToken(): Promise<void> {
-  const token = new URL(location.href).searchParams.get('token');
+  const url = new URL(location.href);
+  const token = new URLSearchParams(IN_FRAGMENT.exec(url.hash)?.[0].slice(1) ?? url.search).get('token');
   if (token === null) return;
+  url.hash = url.hash.replace(IN_FRAGMENT, '');
   try {
     const stored = storedToken() ?? token;
     if (stored === token || (await accessOf(token)) >= (await accessOf(stored))) localStorage.setItem(KEY, token);
-    const url = new URL(location.href);
     url.searchParams.delete('token');
-    history.replaceState(null, '', url);
   } catch {
     ownToken = token;
+    url.searchParams.set('token', token);
   }
+  history.replaceState(null, '', url);
 }

@@ -1,12 +1,17 @@
 import { signal } from '@preact/signals';
 import { render } from 'preact';
-import { takeAccessToken } from './access-token.ts';
+import { hasTokenInFragment, takeAccessToken } from './access-token.ts';
 import { App } from './app.tsx';
 
 /** The open view is kept in the URL fragment, so that links can be shared and the back button works. */
 const hash = signal(location.hash);
 addEventListener('hashchange', () => {
-  hash.value = location.hash;
+  // A browser does not load the page again for a new fragment.
+  if (hasTokenInFragment()) location.reload();
+  else hash.value = location.hash;
 });
 
-void takeAccessToken().then(() => render(<App hash={hash} />, document.body));
+void takeAccessToken().then(() => {
+  hash.value = location.hash;
+  render(<App hash={hash} />, document.body);
+});

@@ -28,33 +28,37 @@ export const cronSection: Section = {
     if (params['job'] === undefined) return { title: TITLE, blocks: [jobsTable(await shared.cronJobs(), params)] };
     return jobView(shared, await jobOf(shared, params), params);
   },
-  previews: {
-    async run(shared, params) {
-      const instances = await declaring(shared, required(params, 'job'));
-      return { message: instances?.length === 0 ? UNDECLARED : STARTS_SOON };
-    },
-    resume: async (shared, params) => previewResumption(await resumptionOf(shared, required(params, 'job')), 'run'),
-  },
   actions: {
-    async run(shared, params) {
-      const job = await jobOf(shared, params);
-      if (isRequested(job)) throw conflict(`A run of ${job.name} has been requested already.`);
-      const instances = await declaring(shared, job.name);
-      if (!(await shared.admin.runJob(job.name))) throw conflict(`${job.name} is running already.`);
-      return `Requested a run of ${job.name}. ${instances?.length === 0 ? UNDECLARED : STARTS_SOON}`;
+    run: {
+      async preview(shared, params) {
+        const instances = await declaring(shared, required(params, 'job'));
+        return { message: instances?.length === 0 ? UNDECLARED : STARTS_SOON };
+      },
+      async run(shared, params) {
+        const job = await jobOf(shared, params);
+        if (isRequested(job)) throw conflict(`A run of ${job.name} has been requested already.`);
+        const instances = await declaring(shared, job.name);
+        if (!(await shared.admin.runJob(job.name))) throw conflict(`${job.name} is running already.`);
+        return `Requested a run of ${job.name}. ${instances?.length === 0 ? UNDECLARED : STARTS_SOON}`;
+      },
     },
-    async pause(shared, params) {
-      const { name, isPaused } = await jobOf(shared, params);
-      if (isPaused) throw conflict(`${name} has been paused already.`);
-      await shared.admin.pauseJob(name);
-      return `Paused ${name}. A run in progress continues.`;
+    pause: {
+      async run(shared, params) {
+        const { name, isPaused } = await jobOf(shared, params);
+        if (isPaused) throw conflict(`${name} has been paused already.`);
+        await shared.admin.pauseJob(name);
+        return `Paused ${name}. A run in progress continues.`;
+      },
     },
-    async resume(shared, params) {
-      const { name, isPaused } = await jobOf(shared, params);
-      if (!isPaused) throw conflict(`${name} has been resumed already.`);
-      expectResumption(params, await resumptionOf(shared, name));
-      await shared.admin.resumeJob(name);
-      return `Resumed ${name}.`;
+    resume: {
+      preview: async (shared, params) => previewResumption(await resumptionOf(shared, required(params, 'job')), 'run'),
+      async run(shared, params) {
+        const { name, isPaused } = await jobOf(shared, params);
+        if (!isPaused) throw conflict(`${name} has been resumed already.`);
+        expectResumption(params, await resumptionOf(shared, name));
+        await shared.admin.resumeJob(name);
+        return `Resumed ${name}.`;
+      },
     },
   },
   searches: { covered: 'Part of a name', omitted: 'errors' },

@@ -9,9 +9,10 @@ import {
   queueOfWorkflow,
 } from '@quorate/engines/internal';
 import type { Section, Shared } from '../section.ts';
-import type { Link, Params, Table, View } from '../views.ts';
+import type { Link, Params, Table, Value, View } from '../views.ts';
 import { pageOf } from './paging.ts';
 import { findNames } from './search.ts';
+import { serverTime } from './server-time.ts';
 import { badge, count, errorExcerpt, group, link, notice, time } from './values.ts';
 
 const TITLE = 'Instances';
@@ -24,14 +25,26 @@ export const processesOf = (shared: Shared): Promise<ProcessInfo[]> => listProce
 export const processLink = ({ id, host = 'process', pid }: ProcessInfo): Link =>
   link(`${host}:${pid ?? id.slice(0, 6)}`, { section: 'instances', instance: id });
 
+/** An instance reports every 30 seconds, and stays listed for 90 after it has crashed. */
+const OVERDUE_MS = 35_000;
+
+/** @param nowMs The time on the backend's clock. An in-process backend gets no regular reports. */
+export function lastReport({ backend }: Shared, seenAt: Date, nowMs: number): Value {
+  const isOverdue = backend.isInProcess !== true && nowMs - Number(seenAt) > OVERDUE_MS;
+  return isOverdue ? group(time(seenAt), badge('Not reporting', 'bad')) : time(seenAt);
+}
+
 export const instancesSection: Section = {
   id: 'instances',
   title: TITLE,
   async view(shared, params) {
     const processes = await processesOf(shared);
-    if (params['instance'] === undefined) return { title: TITLE, blocks: [processesTable(processes, params)] };
+    const nowMs = await serverTime(shared);
+    const reportOf = ({ seenAt }: ProcessInfo): Value => lastReport(shared, seenAt, nowMs);
+    if (params['instance'] === undefined)
+      return { title: TITLE, blocks: [processesTable(processes, reportOf, params)] };
     const process = processes.find(({ id }) => id === params['instance']);
-    if (process !== undefined) return processView(process, params);
+    if (process !== undefined) return processView(process, reportOf(process), params);
     const blocks = [notice('This instance has stopped, or has not reported for 90 seconds.', 'neutral')];
     return { title: params['instance'], trail: [link(TITLE, {})], blocks };
   },
@@ -82,14 +95,18 @@ const versionsOf = ({ versions = [] }: Work): string =>
     .map((version) => `v${version}`)
     .join(', ');
 
-function processesTable(processes: readonly ProcessInfo[], params: Params): Table {
+function processesTable(
+  processes: readonly ProcessInfo[],
+  reportOf: (process: ProcessInfo) => Value,
+  params: Params,
+): Table {
   const { items, footer } = pageOf(processes, params, (process) => [
     processLink(process).text,
     ...workOf(process).map((work) => work.link.text),
   ]);
   return {
     kind: 'table',
-    title: 'Alive now',
+    title: 'Reported in the last 90 seconds',
     search: 'Search by host or by what it runs',
     columns: ['Instance', 'Runs', 'Running jobs and runs', 'Started', 'Last report'],
     rows: items.map((process) => {
@@ -104,7 +121,7 @@ function processesTable(processes: readonly ProcessInfo[], params: Params): Tabl
           summary.join(', '),
           count(work.reduce((sum, { running = 0 }) => sum + running, 0)),
           time(process.startedAt),
-          time(process.seenAt),
+          reportOf(process),
         ],
       };
     }),
@@ -116,7 +133,7 @@ function processesTable(processes: readonly ProcessInfo[], params: Params): Tabl
   };
 }
 
-function processView(process: ProcessInfo, params: Params): View {
+function processView(process: ProcessInfo, report: Value, params: Params): View {
   const { items, footer } = pageOf(workOf(process), params, (work) => [work.type, work.link.text]);
   const table: Table = {
     kind: 'table',
@@ -139,7 +156,7 @@ function processView(process: ProcessInfo, params: Params): View {
   };
   const facts = [
     ['Started', time(process.startedAt)],
-    ['Last report', time(process.seenAt)],
+    ['Last report', report],
   ] as const;
   return { title: processLink(process).text, trail: [link(TITLE, {})], blocks: [{ kind: 'facts', facts }, table] };
 }

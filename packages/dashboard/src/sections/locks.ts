@@ -64,6 +64,8 @@ async function heldTable(
     processes.find(({ tasks }) =>
       tasks.some((task) => task.kind === 'lock' && task.name === name && task.part === String(token)),
     );
+  // Not every backend knows who waits.
+  const hasWaiters = items.some(({ waiting }) => waiting !== undefined);
   return {
     kind: 'table',
     title: 'Held now',
@@ -74,7 +76,7 @@ async function heldTable(
       'Fencing token',
       'Acquired',
       'Expires unless renewed in',
-      'Waiters',
+      ...(hasWaiters ? ['Waiters'] : []),
     ],
     rows: items.map((lock) => {
       const { name, token, since, leftMs, waiting } = lock;
@@ -82,7 +84,14 @@ async function heldTable(
       const user = featureOfLease(name) ?? (holder === undefined ? 'Not reported' : processLink(holder));
       return {
         id: name,
-        cells: [name, user, { kind: 'code', text: String(token) }, time(since), duration(leftMs), count(waiting)],
+        cells: [
+          name,
+          user,
+          { kind: 'code', text: String(token) },
+          time(since),
+          duration(leftMs),
+          ...(hasWaiters ? [count(waiting)] : []),
+        ],
       };
     }),
     empty: { title: 'No lock is held', hint: 'Locks, leaders and semaphore permits appear here while they are held.' },

@@ -11,7 +11,7 @@ export function matches({ search }: Params, texts: Texts): boolean {
   return term === undefined || texts.some((text) => text?.toLowerCase().includes(term));
 }
 
-export type Footer = Pick<Table, 'note' | 'pageParam' | 'next' | 'previous'>;
+export type Footer = Pick<Table, 'note' | 'pageParam' | 'next' | 'previous' | 'isPartial'>;
 
 export interface Page<T> {
   readonly items: readonly T[];
@@ -48,6 +48,16 @@ export const numberedFooter = (page: number, hasMore: boolean, pageParam: string
   pageParam,
   next: hasMore ? String(page + 1) : undefined,
   previous: page > 1 ? String(page - 1) : undefined,
+});
+
+/** No index covers payloads and errors, so a search reads for this long, and then the page continues it. */
+export const SEARCH_MS_MAX = 350;
+
+/** The footer of a list whose rows are the matches among the `searched` items of one request. */
+export const searchFooter = (searched: string, next: string | undefined): Footer => ({
+  ...cursorFooter(next),
+  isPartial: next !== undefined,
+  note: `Searched ${searched}.${next === undefined ? '' : ' The next page continues the search.'}`,
 });
 
 /** The footer of a list that the backend pages with a cursor, which is in the parameter `page`. */

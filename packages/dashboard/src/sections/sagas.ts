@@ -1,12 +1,23 @@
 import type { SagaEvent, SagaStatus } from '@quorate/engines';
-import { attach, listSagaIds, readSagas } from '@quorate/engines/internal';
-import { conflict, required, type Section, type Shared } from '../section.ts';
+import { attach, listSagaIds, readSagaEnding, readSagas } from '@quorate/engines/internal';
+import { ALL_FORMS, required, type Section, type SectionAction, type Shared } from '../section.ts';
 import type { Action, Badge, Params, Table, View } from '../views.ts';
-import { changeSelected } from './bulk.ts';
-import { SELECTED_MAX } from './inputs.ts';
-import { pageBy, pageOf } from './paging.ts';
+import { buttonOf, changePages, leftOut, noneLeft, REPEAT, type Wording } from './bulk.ts';
+import { SELECTED_MAX, selectedIn } from './inputs.ts';
+import { matches, pageBy, pageOf } from './paging.ts';
 import { MATCHES_MAX } from './search.ts';
-import { badge, count, counted, errorBlock, errorExcerpt, jsonBlock, jsonExcerpt, link, time } from './values.ts';
+import {
+  badge,
+  count,
+  counted,
+  errorBlock,
+  errorExcerpt,
+  jsonBlock,
+  jsonExcerpt,
+  link,
+  notice,
+  time,
+} from './values.ts';
 
 const TITLE = 'Sagas';
 
@@ -21,6 +32,38 @@ const EVENTS: Readonly<Record<SagaEvent['kind'], Badge>> = {
   ended: badge('Ended', 'good'),
 };
 
+const RETRY: Wording = { name: 'retry', label: 'Retry', question: (sagas) => `Retry ${sagas}?` };
+
+/** Returns those of the chosen sagas that are stuck, and how many were chosen. */
+async function stuckIn(shared: Shared, params: Params) {
+  const rows =
+    params['id'] === undefined
+      ? selectedIn(params)
+      : [{ id: `${required(params, 'saga')}/${params['id']}`, seen: 'stuck' }];
+  const wanted = new Set(rows.filter(({ seen }) => seen === 'stuck').map(({ id }) => id));
+  const all = await listSagaIds(attach(shared, 'dashboard'));
+  const stuck = all.filter(({ name, id, isOpen }) => !isOpen && wanted.has(`${name}/${id}`));
+  if (stuck.length === 0) throw noneLeft('saga');
+  return { stuck, chosen: rows.length };
+}
+
+const retry: SectionAction = {
+  forms: ALL_FORMS,
+  async preview(shared, params) {
+    const { stuck, chosen } = await stuckIn(shared, params);
+    return { message: `This resumes ${counted(stuck.length, 'saga')}.${leftOut(chosen, stuck.length, 'saga')}` };
+  },
+  async run(shared, params) {
+    const { stuck, chosen } = await stuckIn(shared, params);
+    async function* oneByOne(): AsyncGenerator<number, void> {
+      for (const { name, id } of stuck) yield Number(await shared.admin.retrySaga(name, id));
+    }
+    const { total, isComplete } = await changePages('saga', oneByOne());
+    const rest = isComplete ? leftOut(chosen, total, 'saga') : REPEAT;
+    return `Resumed ${counted(total, 'saga')}. An instance that defines the saga continues it.${rest}`;
+  },
+};
+
 export const sagasSection: Section = {
   id: 'sagas',
   title: TITLE,
@@ -28,18 +71,7 @@ export const sagasSection: Section = {
     if (params['id'] === undefined) return { title: TITLE, blocks: [await sagasTable(shared, params)] };
     return sagaView(shared, required(params, 'saga'), params['id'], params);
   },
-  actions: {
-    async retry({ admin }, params) {
-      const [name, id] = [required(params, 'saga'), required(params, 'id')];
-      if (!(await admin.retrySaga(name, id))) throw conflict(`${id} is no longer stuck.`);
-      return `Resumed ${id}. An instance that defines the saga continues it.`;
-    },
-    'retry-selected': async ({ admin }, params) =>
-      changeSelected(params, 'saga', async ({ id, seen }) => {
-        const slash = id.indexOf('/');
-        return seen === 'stuck' && admin.retrySaga(id.slice(0, slash), id.slice(slash + 1));
-      }),
-  },
+  actions: { retry },
   searches: { covered: 'Part of the name or id of an unfinished saga', omitted: 'sagas that have ended' },
   async find(shared, term) {
     const sagas = await shared.openSagas(undefined, { search: term, limit: MATCHES_MAX + 1 });
@@ -84,9 +116,8 @@ async function sagasTable(shared: Shared, params: Params): Promise<Table> {
       actions: actionsOf(saga),
     })),
     empty: { title: 'No unfinished sagas', hint: 'A saga appears here while it is running or stuck.' },
-    // Next to the results of a search, this would seem to apply only to the results.
-    actions: params['search'] === undefined ? retryAll(ids.filter(({ isOpen }) => !isOpen)) : [],
-    selectionActions: [{ label: 'Retry', name: 'retry-selected', params: {} }],
+    actions: retryAll(ids.filter(({ name, id, isOpen }) => !isOpen && matches(params, [name, id]))),
+    selectionActions: [buttonOf(RETRY, 'selection', 'the selected sagas', {})],
     ...footer,
   };
 }
@@ -95,18 +126,14 @@ async function sagasTable(shared: Shared, params: Params): Promise<Table> {
 function retryAll(stuck: readonly { readonly name: string; readonly id: string }[]): Action[] {
   if (stuck.length === 0) return [];
   const rows = stuck.slice(0, SELECTED_MAX).map(({ name, id }) => ({ id: `${name}/${id}`, seen: 'stuck' }));
-  const which =
-    rows.length < stuck.length ? `the first ${counted(rows.length, 'stuck saga')}` : counted(rows.length, 'stuck saga');
-  return [
-    { label: 'Retry all', name: 'retry-selected', params: { rows: JSON.stringify(rows) }, confirm: `Retry ${which}?` },
-  ];
+  const subject = `${rows.length < stuck.length ? 'the first' : 'all'} stuck sagas in this list`;
+  return [buttonOf(RETRY, 'list', subject, { rows: JSON.stringify(rows) })];
 }
 
 async function sagaView(shared: Shared, name: string, id: string, params: Params): Promise<View> {
   const heading = { title: `${name}: ${id}`, trail: [link(TITLE, {})] };
   const saga = await shared.admin.inspectSaga(name, id);
-  if (saga === undefined)
-    return { ...heading, blocks: [{ kind: 'notice', tone: 'neutral', text: 'This saga has ended, or never began.' }] };
+  if (saga === undefined) return { ...heading, ...(await endedView(shared, name, id)) };
   const { items, footer } = pageBy('page', saga.events.toReversed(), params);
   const history: Table = {
     kind: 'table',
@@ -138,6 +165,27 @@ async function sagaView(shared: Shared, name: string, id: string, params: Params
   };
 }
 
+async function endedView(shared: Shared, name: string, id: string): Promise<Pick<View, 'badges' | 'blocks'>> {
+  const ending = await readSagaEnding(attach(shared, 'dashboard'), name, id);
+  if (ending === undefined)
+    return {
+      blocks: [notice('This saga does not exist. Ended sagas are deleted after their retention period.', 'neutral')],
+    };
+  const { kind, why, errorDetails, results } = ending;
+  if (kind === 'completed') {
+    const blocks = [
+      notice('All its steps have succeeded.', 'good'),
+      ...jsonBlock('Results', Array.isArray(results) ? Object.fromEntries(results) : results),
+    ];
+    return { badges: [badge('Completed', 'good')], blocks };
+  }
+  const blocks = [
+    notice('Its completed steps have been compensated.', 'warning'),
+    ...errorBlock('Cause', why, errorDetails),
+  ];
+  return { badges: [badge('Compensated', 'warning')], blocks };
+}
+
 function stateOf({ state, isStalled }: SagaStatus): Badge {
   if (state === 'stuck') return badge('Stuck', 'bad');
   return isStalled ? badge('Stalled', 'warning') : badge('Running', 'neutral');
@@ -147,4 +195,4 @@ const stepOf = ({ step, direction }: Pick<SagaStatus, 'step' | 'direction'>): st
   direction === 'back' ? `${step} (compensation)` : (step ?? null);
 
 const actionsOf = ({ name, id, state }: SagaStatus): Action[] =>
-  state === 'stuck' ? [{ label: 'Retry', name: 'retry', params: { saga: name, id } }] : [];
+  state === 'stuck' ? [buttonOf(RETRY, 'one', id, { saga: name, id })] : [];

@@ -2,7 +2,14 @@
 
 import { createHash } from 'node:crypto';
 import { EngineError, type ScheduleInfo, type ScheduleOutcome, type Schedules } from '@quorate/engines';
-import { attach, queueOfWorkflow, type Resumption, scheduleResumption, toJsonText } from '@quorate/engines/internal';
+import {
+  attach,
+  queueOfWorkflow,
+  type Resumption,
+  scheduleOfStarted,
+  scheduleResumption,
+  toJsonText,
+} from '@quorate/engines/internal';
 import {
   changedSince,
   conflict,
@@ -13,14 +20,16 @@ import {
   type Section,
   type Shared,
 } from '../section.ts';
-import type { Action, Badge, Params, Table, Value, View } from '../views.ts';
-import { cursorFooter, PAGE_ROWS, pageOf } from './paging.ts';
+import type { Action, Badge, Fact, Params, Table, Value, View } from '../views.ts';
+import { oneOf } from './inputs.ts';
+import { cursorFooter, matches, PAGE_ROWS, pageOf, SEARCH_MS_MAX, searchFooter } from './paging.ts';
 import { expectResumption, previewResumption } from './resumption.ts';
 import { scheduleText } from './schedule-text.ts';
 import { findInEach, MATCHES_MAX } from './search.ts';
 import {
   badge,
   capped,
+  counted,
   duration,
   errorBlock,
   errorExcerpt,
@@ -34,6 +43,7 @@ import {
 const TITLE = 'Schedules';
 const COUNT_MAX = 10_000;
 const ID_MAX_BYTES = 256;
+const SEARCH_BATCH = 100;
 
 const OUTCOMES: Readonly<Record<ScheduleOutcome['outcome'], Badge>> = {
   started: badge('Started', 'good'),
@@ -97,22 +107,22 @@ export const schedulesSection: Section = {
     if (params['schedule'] !== undefined) return scheduleView(shared, owner, params['schedule']);
     return { title: owner.name, trail: [link(TITLE, {})], blocks: [await schedulesTable(shared, owner, params)] };
   },
-  previews: {
-    async resume(shared, params) {
-      const owner = ownerIn(params);
-      const schedule = await schedulesOf(shared, owner).get(required(params, 'schedule'));
-      expectSeen(params, schedule && seenOf(schedule), 'The schedule');
-      const noun = owner.kind === 'queue' ? 'job' : 'run';
-      return previewResumption(await resumptionOf(shared, params), noun, schedule!.overlap === 'skip');
-    },
-  },
   actions: {
-    run: change('runNow', 'Started'),
-    pause: change('pause', 'Paused'),
-    resume: change('resume', 'Resumed'),
-    delete: change('delete', 'Deleted'),
+    run: { run: change('runNow', 'Started') },
+    pause: { run: change('pause', 'Paused') },
+    resume: {
+      async preview(shared, params) {
+        const owner = ownerIn(params);
+        const schedule = await schedulesOf(shared, owner).get(required(params, 'schedule'));
+        expectSeen(params, schedule && seenOf(schedule), 'The schedule');
+        const noun = owner.kind === 'queue' ? 'job' : 'run';
+        return previewResumption(await resumptionOf(shared, params), noun, schedule!.overlap === 'skip');
+      },
+      run: change('resume', 'Resumed'),
+    },
+    delete: { run: change('delete', 'Deleted') },
   },
-  searches: { covered: 'The start of an id, or a whole key or tag', omitted: 'inputs' },
+  searches: { covered: 'Part of an id, or a whole key or tag', omitted: 'inputs' },
   find: async (shared, term) =>
     findInEach(await shared.schedules({ limit: 1 }), 'lists of schedules', (owner, scanMax) =>
       findSchedules(shared, owner, term, scanMax),
@@ -126,17 +136,17 @@ async function findSchedules(shared: Shared, owner: Owner, term: string, scanMax
   const mayBeLater = next !== undefined && Buffer.byteLength(term) <= ID_MAX_BYTES;
   const later = mayBeLater ? (await all.list({ prefix: term, limit: MATCHES_MAX + 1 })).schedules : [];
   const isMatch = ({ id, key, tags }: ScheduleInfo): boolean =>
-    id.startsWith(term) || key === term || tags?.includes(term) === true;
+    id.includes(term) || key === term || tags?.includes(term) === true;
   const found = [...new Map([...schedules.filter(isMatch), ...later].map((each) => [each.id, each])).values()];
   const more: NonNullable<Matches['more']>[number][] = [];
   if (found.length > MATCHES_MAX) {
-    const search = found.every(({ id }) => id.startsWith(term)) && { search: term };
+    const search = found.every(({ id }) => id.includes(term)) && { search: term };
     more.push({ text: `More schedules of ${owner.name} match`, to: { ...paramsOf(owner), ...search } });
   }
   if (next !== undefined)
     more.push({
-      text: `Only the first ${schedules.length} schedules of ${owner.name} were searched by key and tag`,
-      to: paramsOf(owner),
+      text: `Only the first ${schedules.length} schedules of ${owner.name} were searched by key, tag and part of the id`,
+      to: { ...paramsOf(owner), search: term },
     });
   return {
     matches: found.slice(0, MATCHES_MAX).map((schedule) => ({
@@ -172,13 +182,42 @@ async function ownersTable(shared: Shared, params: Params): Promise<Table> {
   };
 }
 
+const SHOWN = {
+  '': { label: 'All', test: () => true },
+  failed: { label: 'Failed', test: ({ error, last }) => (error ?? last?.failure) !== undefined },
+  paused: { label: 'Paused', test: ({ isPaused }) => isPaused },
+} satisfies Record<string, { readonly label: string; test(schedule: ScheduleInfo): boolean }>;
+
+/** No index covers these conditions, so it reads the schedules in the order of their ids. */
+async function listSchedules(all: Schedules, params: Params) {
+  const show = oneOf(params, 'show', ['', 'failed', 'paused'], '');
+  let next = params['page'];
+  if (show === '' && params['search'] === undefined) {
+    const page = await all.list({ cursor: next, limit: PAGE_ROWS });
+    return { schedules: page.schedules, footer: cursorFooter(page.next) };
+  }
+  const deadline = performance.now() + SEARCH_MS_MAX;
+  const schedules: ScheduleInfo[] = [];
+  let searched = 0;
+  do {
+    const page = await all.list({ cursor: next, limit: SEARCH_BATCH });
+    searched += page.schedules.length;
+    const isMatch = (each: ScheduleInfo): boolean =>
+      SHOWN[show].test(each) && matches(params, [each.id, each.key, ...(each.tags ?? [])]);
+    schedules.push(...page.schedules.filter(isMatch));
+    next = page.next;
+  } while (next !== undefined && schedules.length < PAGE_ROWS && performance.now() < deadline);
+  return { schedules, footer: searchFooter(counted(searched, 'schedule'), next) };
+}
+
 async function schedulesTable(shared: Shared, owner: Owner, params: Params): Promise<Table> {
-  const { search: prefix = '', page: cursor } = params;
-  const { schedules, next } = await schedulesOf(shared, owner).list({ prefix, cursor, limit: PAGE_ROWS });
+  const { schedules, footer } = await listSchedules(schedulesOf(shared, owner), params);
+  const options = Object.entries(SHOWN).map(([value, { label }]) => ({ value, label }));
   return {
     kind: 'table',
     title: 'Schedules',
-    search: 'Search by the start of the id',
+    search: 'Search by id, key or tag',
+    filters: [{ name: 'show', label: 'Show', options }],
     columns: ['Id', 'Times', 'Next', 'Last outcome', 'Error'],
     rows: schedules.map((schedule) => ({
       id: schedule.id,
@@ -191,8 +230,8 @@ async function schedulesTable(shared: Shared, owner: Owner, params: Params): Pro
       ],
       actions: actionsOf(owner, schedule),
     })),
-    empty: { title: 'No schedules' },
-    ...cursorFooter(next),
+    empty: { title: params['show'] ? `No ${params['show']} schedules` : 'No schedules' },
+    ...footer,
   };
 }
 
@@ -211,6 +250,7 @@ async function scheduleView(shared: Shared, owner: Owner, id: string): Promise<V
       owner.kind === 'queue' ? 'Last job' : 'Last run',
       last?.id === undefined ? null : await startedBy(shared, owner, last.id),
     ],
+    ['Started so far', allStartedBy(owner, id)],
   ] as const;
   const nextTimes: Table = {
     kind: 'table',
@@ -241,6 +281,20 @@ async function startedBy({ admin }: Shared, { kind, name }: Owner, id: string): 
   const to =
     kind === 'queue' ? { section: 'queues', queue: name, job: id } : { section: 'workflows', workflow: name, run: id };
   return link((await admin[kind](name).get(id))?.state ?? 'no longer kept', to);
+}
+
+/** The id of a job or run begins with that of its schedule. */
+const allStartedBy = ({ kind, name }: Owner, id: string): Value =>
+  kind === 'queue'
+    ? link('All its jobs', { section: 'queues', queue: name, search: `${id}@` })
+    : link('All its runs', { section: 'workflows', workflow: name, id: `${id}@` });
+
+/** Links a job or run to the schedule that has started it, if that still exists. */
+export async function scheduleFacts(shared: Shared, owner: Owner, startedId: string): Promise<Fact[]> {
+  const { schedule } = scheduleOfStarted(startedId) ?? {};
+  if (schedule === undefined || Buffer.byteLength(schedule) > ID_MAX_BYTES) return [];
+  if ((await schedulesOf(shared, owner).get(schedule)) === undefined) return [];
+  return [['Schedule', link(schedule, { section: 'schedules', ...paramsOf(owner), schedule })]];
 }
 
 const timesOf = (schedule: ScheduleInfo): Value => ({ kind: 'code', text: scheduleText(schedule) });

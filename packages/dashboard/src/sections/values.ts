@@ -1,7 +1,7 @@
 /** Builds the values that views consist of. */
 import type { ErrorDetails } from '@quorate/engines';
 import { formatErrorDetails, toJsonText } from '@quorate/engines/internal';
-import type { Badge, Block, Link, Params, Tone, Value } from '../views.ts';
+import type { Badge, Block, Count, Link, Params, Tone, Value } from '../views.ts';
 
 export const link = (text: string, to: Params): Link => ({ kind: 'link', text, to });
 
@@ -13,7 +13,7 @@ export const count = (count: number | undefined, tone?: Tone): Value =>
   count === undefined ? null : { kind: 'count', count, ...(tone && { tone }) };
 
 /** A count that was read with the limit `max + 1`. */
-export const capped = (count: number, max: number, tone?: Tone): Value => ({
+export const capped = (count: number, max: number, tone?: Tone): Count => ({
   kind: 'count',
   count: Math.min(count, max),
   isCapped: count > max,
@@ -22,7 +22,12 @@ export const capped = (count: number, max: number, tone?: Tone): Value => ({
 
 export const exactTime = (at: Date | number): Value => ({ kind: 'time', atMs: Number(at), isExact: true });
 
-export const notice = (text: string, tone: Tone): Block => ({ kind: 'notice', text, tone });
+export const notice = (text: string, tone: Tone, ...links: readonly Link[]): Block => ({
+  kind: 'notice',
+  text,
+  tone,
+  ...(links.length > 0 && { links }),
+});
 
 export const time = (at: Date | number | undefined): Value =>
   at === undefined ? null : { kind: 'time', atMs: Number(at) };

@@ -247,6 +247,8 @@ export interface StoredQueueJob extends ClaimedQueueJob {
   readonly isAbridged?: boolean | undefined;
   /** Set for a dead letter that has kept the slot of its key. */
   readonly holdsKey?: true | undefined;
+  /** Set for a running job whose cancellation has been requested. */
+  readonly isCancelling?: true | undefined;
   /** Set if the job has terms. */
   readonly index?: JobIndexEntry | undefined;
 }

@@ -39,7 +39,7 @@ import { rangesConfigOf } from './range-settings.ts';
 import { type Sharing, sharingOf } from './shared-data.ts';
 import { type Discovery, startDiscovery } from './start-discovery.ts';
 import { type NodeSharing, startSharing } from './start-shared-data.ts';
-import { openTokenFile } from './token-file.ts';
+import { openTokenFile, tokenFileIn } from './token-file.ts';
 
 export { pagesFrom } from './dashboard.ts';
 
@@ -246,7 +246,7 @@ export async function startServer(given: StartNodeSettings, listeners?: Listener
         ...httpListener,
         credentials: own,
         publicMetrics: settings.publicMetrics,
-        routes: live && new LivePages(node.core, live, { ...gateway, token }),
+        routes: live && new LivePages(node.core, live, { ...gateway, token, tokenFile: tokenFileIn(settings.dataDir) }),
         metrics,
       });
       started.push(http);

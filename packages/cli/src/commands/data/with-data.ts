@@ -9,6 +9,7 @@ import {
 import type { Env } from '@quorate/env';
 import { createNodeEnv } from '@quorate/env/node';
 import { Command, Option } from 'commander';
+import { SettingsError } from 'quorate/internal/config/settings-error';
 import { openKeys } from 'quorate/internal/node/data-keys';
 import { addresses, seconds } from '../support/arguments.ts';
 import { print, withExamples } from '../support/with-client.ts';
@@ -93,7 +94,17 @@ export function withAll<T>(
   });
 }
 
+/** The default data ports would reach another cluster than the other commands do, or none. */
+function expectNoOtherCluster(): void {
+  const named = process.env['QUORATE_ENDPOINTS'];
+  if (!named || /(127\.0\.0\.1|localhost):74[123]0\b/.test(named)) return;
+  throw new SettingsError(
+    'QUORATE_ENDPOINTS has client ports, but this command needs the data ports of the processes: set them with --endpoints or QUORATE_DATA_ENDPOINTS',
+  );
+}
+
 async function firstOf(env: Env, { endpoints, timeout }: DataFlags): Promise<DataClient> {
+  if (endpoints === LOCAL_DATA_PORTS) expectNoOtherCluster();
   const failures: unknown[] = [];
   for (const endpoint of endpoints.split(',')) {
     try {

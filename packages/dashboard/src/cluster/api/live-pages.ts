@@ -73,6 +73,8 @@ interface PortOptions {
   readonly hasSecurePeers?: boolean | undefined;
   /** What a change needs while authentication is disabled. Default: none, which refuses changes. */
   readonly token?: string | undefined;
+  /** The path of the file that has the token, for the message of a refusal. */
+  readonly tokenFile?: string | undefined;
 }
 
 type Respond = (request: IncomingMessage, response: ServerResponse) => Promise<void>;
@@ -81,6 +83,11 @@ const ALL_KEYS = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 const SITE = '/lab/';
 /** The redirect target for `/` and `/lab`. It is relative, so that it works behind a proxy with a path prefix. */
 const ENTRY = 'lab/live.html';
+
+/** Only a clone of the repository runs the TypeScript sources. `npm start` builds its pages in the background. */
+const IS_CLONE = import.meta.url?.endsWith('.ts') === true;
+const NOT_BUILT =
+  'The lab has not been built yet. This page reloads until npm start or npm run build:pages has built it.\n';
 
 export class LivePages implements AsyncDisposable {
   readonly #logins: Logins;
@@ -118,7 +125,7 @@ export class LivePages implements AsyncDisposable {
       (address) => new Client({ env, endpoints: [address], clusterId: core.status.clusterId, name: 'page' }),
     );
     this.#calls = new LiveCalls(core, port);
-    this.#writers = new WritePolicy(port.allowedSites, port.token);
+    this.#writers = new WritePolicy(port.allowedSites, port.token, port.tokenFile);
     this.#backups = new Backups(core, { snapshot: copyToFile, backup: backupToFile });
     const view = new ClusterView(
       core,
@@ -292,6 +299,7 @@ export class LivePages implements AsyncDisposable {
       if (file === undefined) send(request, response, 404, TEXT_TYPE, 'Page not found.\n');
       else send(request, response, 200, file.headers, file.body);
     } catch (error) {
+      if (IS_CLONE) return send(request, response, 503, { ...TEXT_TYPE, refresh: '2' }, NOT_BUILT);
       send(
         request,
         response,

@@ -19,3 +19,10 @@ test('a foreign host name that resolves to this machine may not write', () => {
   expect(may({ ...TOKEN, host: 'localhost:7411' })).toBe(true);
   expect(may({ ...TOKEN, host: 'pages.example:7411', origin: 'http://pages.example:7411' })).toBe(false);
 });
+
+test('a refusal names the file of the token, and says if the token was wrong', () => {
+  const refusal = (headers: object) =>
+    new WritePolicy([], 'secret', '/data/n1/dashboard.token').refusal({ url: '/', headers } as IncomingMessage, false);
+  expect(refusal({})).toMatch(/^authentication is disabled.*\/data\/n1\/dashboard\.token/);
+  expect(refusal({ 'x-quorate-token': 'other' })).toMatch(/^your token is not that of this node/);
+});

@@ -1,10 +1,7 @@
 /** Decides which requests to the HTTP port may change the cluster. */
 import type { IncomingMessage } from 'node:http';
 import { Sites } from '@quorate/gateways/internal';
-import { hasAccessToken } from '../../http/access-token.ts';
-
-const NO_TOKEN =
-  'authentication is disabled, so changes need the token in the file dashboard.token of this node’s data directory: add ?token=TOKEN to the URL';
+import { hasAccessToken, presentedToken } from '../../http/access-token.ts';
 
 /**
  * Without authentication, a change needs the node's access token. A loopback address is no credential, because a
@@ -13,10 +10,16 @@ const NO_TOKEN =
 export class WritePolicy {
   readonly #sites: Sites;
   readonly #token: string | undefined;
+  readonly #tokenFile: string;
 
-  constructor(allowedSites: readonly string[] | undefined, token: string | undefined) {
+  constructor(
+    allowedSites: readonly string[] | undefined,
+    token: string | undefined,
+    tokenFile: string = 'dashboard.token',
+  ) {
     this.#sites = new Sites('127.0.0.1', allowedSites);
     this.#token = token;
+    this.#tokenFile = tokenFile;
   }
 
   /**
@@ -25,6 +28,9 @@ export class WritePolicy {
    */
   refusal(request: IncomingMessage, hasUsers: boolean): string | undefined {
     const isTrusted = hasUsers || (this.#token !== undefined && hasAccessToken(request, this.#token));
-    return isTrusted ? this.#sites.refusal(request) : NO_TOKEN;
+    if (isTrusted) return this.#sites.refusal(request);
+    const why =
+      presentedToken(request) === undefined ? 'authentication is disabled' : 'your token is not that of this node';
+    return `${why}, so changes need the token in its file ${this.#tokenFile}: add ?token=TOKEN to the URL`;
   }
 }

@@ -15,6 +15,8 @@ import { WatchView } from './watches/watch-view.tsx';
 /** Views that can be stale while the cluster has no leader. */
 const NEED_A_LEADER: readonly View[] = ['keys', 'leases', 'watch'];
 
+const EDITABLE: readonly View[] = ['members', 'keys', 'leases'];
+
 const TERMS: Readonly<Record<View, readonly Term[]>> = {
   members: ['leader', 'follower', 'learner', 'quorum', 'term', 'log entry', 'lag', 'request rate', 'write latency'],
   keys: ['revision', 'compaction', 'lease'],
@@ -46,7 +48,9 @@ export function ClusterPage({ cluster, title, hash }: Props): JSX.Element {
           </button>
         )}
       </div>
-      {typeof status?.readOnly === 'string' && <p class="notice neutral">Read-only: {status.readOnly}</p>}
+      {typeof status?.readOnly === 'string' && EDITABLE.includes(route.view) && (
+        <p class="notice neutral">Read-only: {status.readOnly}</p>
+      )}
       {status?.leaderId === null && NEED_A_LEADER.includes(route.view) && (
         <p class="notice bad" role="status">
           This node has no leader. The data below may be stale, and no events arrive.

@@ -1,4 +1,5 @@
 import type { ComponentChildren, JSX } from 'preact';
+import { useFitting } from '../use-fitting.ts';
 import { usePolling } from '../use-polling.ts';
 import { Problem } from '../views/section-view.tsx';
 import { read } from './calls/calls.ts';
@@ -9,10 +10,10 @@ interface ListProps {
   readonly children: ComponentChildren;
 }
 
-/** A table with column headings, which scrolls sideways if it must. Its children are the rows. */
+/** A table with column headings. Its children are the rows. */
 export function List({ columns, class: name = '', children }: ListProps): JSX.Element {
   return (
-    <div class="scrolls">
+    <div class="scrolls" ref={useFitting<HTMLDivElement>()}>
       <table class={`list ${name}`}>
         <thead>
           <tr>

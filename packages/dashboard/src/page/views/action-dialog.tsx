@@ -15,6 +15,8 @@ export type Refusal = Pick<RequestError, 'message' | 'field' | 'isConflict'>;
 
 interface Props {
   readonly action: Action;
+  /** The checked rows, if the action is on a selection. */
+  readonly input: Params;
   readonly isRunning: boolean;
   /** Resolves with the failure if the action has failed. */
   run(entered: Params): Promise<Refusal | undefined>;
@@ -22,7 +24,7 @@ interface Props {
 }
 
 /** Shows the effect of an action before it runs, and stays open with its input if it fails. */
-export function ActionDialog({ action, isRunning, run, onClose }: Props): JSX.Element {
+export function ActionDialog({ action, input, isRunning, run, onClose }: Props): JSX.Element {
   const { route } = useScope();
   const { confirm = '', facts = [], fields = [], hasPreview = false } = action;
   const initial = useMemo(() => initialValues(fields), []);
@@ -30,12 +32,13 @@ export function ActionDialog({ action, isRunning, run, onClose }: Props): JSX.El
   const failure = useSignal<Refusal | undefined>(undefined);
   const preview = useSignal<(Preview & { readonly of: Params }) | undefined>(undefined);
   const entered = values.value;
+  const submitted = (): Params => ({ ...input, ...submittedValues(fields, entered) });
   useEffect(() => {
     failure.value = undefined;
     if (!hasPreview || fields.some(({ name, isRequired }) => isRequired === true && entered[name] === '')) return;
     const read = async (): Promise<void> => {
       try {
-        const found = await fetchPreview(route.section, action, submittedValues(fields, entered));
+        const found = await fetchPreview(route.section, action, submitted());
         if (values.peek() === entered) preview.value = { ...found, of: entered };
       } catch (error) {
         if (values.peek() === entered) failure.value = error as RequestError;
@@ -51,10 +54,11 @@ export function ActionDialog({ action, isRunning, run, onClose }: Props): JSX.El
   const isBlocked = isRunning || isConflict || (hasPreview && effect === undefined);
   const submit = async (event: Event): Promise<void> => {
     event.preventDefault();
-    if (!isBlocked) failure.value = await run({ ...submittedValues(fields, entered), ...effect?.params });
+    if (!isBlocked) failure.value = await run({ ...submitted(), ...effect?.params });
   };
   return (
-    <Modal title={confirm} onClose={onClose}>
+    // A request that has been sent cannot be taken back, so nothing offers that.
+    <Modal title={confirm} isLocked={isRunning} onClose={onClose}>
       <form onSubmit={submit}>
         {facts.length > 0 && <FactsView class="facts" facts={facts} />}
         {fields.map((field) => (
@@ -66,14 +70,20 @@ export function ActionDialog({ action, isRunning, run, onClose }: Props): JSX.El
           />
         ))}
         <div aria-live="polite">
-          {effect !== undefined && !isConflict && <p class="notice neutral">{effect.message}</p>}
+          {effect !== undefined && !isConflict && (
+            <p class={`notice ${effect.isWarning ? 'warning' : 'neutral'}`}>{effect.message}</p>
+          )}
           {effect?.facts !== undefined && !isConflict && <FactsView class="facts" facts={effect.facts} />}
           {message !== undefined && !isBesideField && <p class="notice bad">{message}</p>}
         </div>
         <div class="actions">
-          <button type="button" onClick={(event) => isRepeatedClick(event) || onClose()}>
-            {isConflict ? 'Close' : 'Go back'}
-          </button>
+          {isRunning ? (
+            <span class="none">Working…</span>
+          ) : (
+            <button type="button" onClick={(event) => isRepeatedClick(event) || onClose()}>
+              {isConflict ? 'Close' : 'Go back'}
+            </button>
+          )}
           <button
             type="submit"
             class="danger"

@@ -16,6 +16,7 @@ type Report = { readonly kind: 'idle' | 'running' } | { readonly kind: 'done' | 
 export interface Actions {
   start(action: Action, input?: Params): void;
   readonly isBusy: boolean;
+  readonly successes: number;
   /** The confirmation dialog and the report of the last action. */
   readonly feedback: JSX.Element;
 }
@@ -26,6 +27,7 @@ export function useActions(route: Route, onSettled: () => void): Actions {
   const report = useSignal<Report>({ kind: 'idle' });
   /** The action as it was when its dialog opened, so that later refreshes do not change what is confirmed. */
   const asked = useSignal<{ readonly action: Action; readonly input: Params } | undefined>(undefined);
+  const successes = useSignal(0);
   const state = report.value;
   const dismiss = (): void => {
     report.value = { kind: 'idle' };
@@ -42,6 +44,7 @@ export function useActions(route: Route, onSettled: () => void): Actions {
     report.value = { kind: 'running' };
     try {
       report.value = { kind: 'done', message: await runAction(section, action, input) };
+      successes.value++;
       close();
       if (action.goTo !== undefined && location.hash === hash)
         location.hash = formatRoute({ section, params: action.goTo });
@@ -66,13 +69,15 @@ export function useActions(route: Route, onSettled: () => void): Actions {
       else asked.value = { action, input };
     },
     isBusy: state.kind === 'running',
+    successes: successes.value,
     feedback: (
       <>
         {open !== undefined && (
           <ActionDialog
             action={open.action}
+            input={open.input}
             isRunning={state.kind === 'running'}
-            run={(entered) => run(open.action, { ...open.input, ...entered })}
+            run={(entered) => run(open.action, entered)}
             onClose={close}
           />
         )}

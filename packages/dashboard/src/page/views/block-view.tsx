@@ -32,7 +32,16 @@ export function BlockView({ block }: { readonly block: Block }): JSX.Element {
         </section>
       );
     case 'notice':
-      return <p class={`notice ${block.tone}`}>{block.text}</p>;
+      return (
+        <p class={`notice ${block.tone}`}>
+          <span>
+            {block.text}
+            {block.links?.map((link) => (
+              <ValueView key={link.text} value={link} />
+            ))}
+          </span>
+        </p>
+      );
   }
 }
 

@@ -11,6 +11,8 @@ export interface Scope {
   readonly isReadOnly: boolean;
   /** Whether an action is in flight, or the view on screen is from before the last one. */
   readonly isBusy: boolean;
+  /** How many actions have succeeded. Each ends the selection of a table. */
+  readonly successes: number;
   /** Returns the URL of another view of this section. */
   hrefOf(params: Params): string;
   /** Runs an action, after confirmation if it asks for one. */

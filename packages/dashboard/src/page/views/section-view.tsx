@@ -43,7 +43,7 @@ export function SectionView({ route, isReadOnly, children }: Props): JSX.Element
     async () => ({ hash, actionsDone: actionsDone.peek(), view: await fetchView(route) }),
     `${reloads.value} ${hash}`,
   );
-  const { start, isBusy, feedback } = useActions(route, () => {
+  const { start, isBusy, successes, feedback } = useActions(route, () => {
     actionsDone.value++;
     refresh();
   });
@@ -61,6 +61,7 @@ export function SectionView({ route, isReadOnly, children }: Props): JSX.Element
     shownHash: value?.hash,
     isBusy: isBusy || !isCurrent || (value.actionsDone < actionsDone.value && problem === undefined),
     hrefOf: ({ section = route.section, ...params }) => formatRoute({ section, params }),
+    successes,
     start,
     expand,
   };

@@ -1,8 +1,10 @@
 import { type Signal, useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
-import { useLayoutEffect } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
 import type { Row, Table } from '../../views.ts';
+import { useFitting } from '../use-fitting.ts';
 import { ActionButtons } from './actions.tsx';
+import { formatRoute } from './route.ts';
 import { useScope } from './scope.ts';
 import { type SteadyRows, useSteadyRows } from './steady-rows.ts';
 import { Filters, Footer, SearchBox, Sorts } from './table-controls.tsx';
@@ -14,19 +16,20 @@ type Checked = Signal<readonly Row[]>;
 const includes = (rows: readonly Row[], { id }: Row): boolean => rows.some((row) => row.id === id);
 
 export function TableView({ table }: { readonly table: Table }): JSX.Element {
-  const { route } = useScope();
-  const { title, rows, empty, search, sorts, filters, actions = [], selectionActions = [] } = table;
-  const steady = useSteadyRows(table);
+  const { route, successes } = useScope();
+  const { title, search, sorts, filters, actions = [], selectionActions = [] } = table;
   const checked: Checked = useSignal([]);
+  const steady = useSteadyRows(table, checked.value.length > 0);
   useLayoutEffect(() => {
     checked.value = [];
-  }, [JSON.stringify(route)]);
-  // A row that has left the page or has changed is no longer the one that was checked, even if it comes back.
-  const selected = checked.value.filter(({ id, seen }) => rows.some((row) => row.id === id && row.seen === seen));
+  }, [JSON.stringify(route), successes]);
+  // A row that has left the list or has changed is no longer the one that was checked, even if it comes back.
+  const selected = steady.rows.filter(
+    (row) => row.isGone !== true && checked.value.some(({ id, seen }) => row.id === id && row.seen === seen),
+  );
   useLayoutEffect(() => {
     if (selected.length < checked.value.length) checked.value = selected;
   });
-  const term = search === undefined ? undefined : route.params['search'];
   return (
     <div class="card">
       <div class="toolbar">
@@ -44,17 +47,43 @@ export function TableView({ table }: { readonly table: Table }): JSX.Element {
       </div>
       {filters !== undefined && <Filters fields={filters} />}
       <div {...steady.listeners}>
-        {steady.rows.length > 0 ? (
-          <Rows table={table} steady={steady} checked={checked} />
-        ) : (
-          <div class="empty">
-            <strong>{term === undefined ? empty.title : `Nothing matches “${term}”`}</strong>
-            {term === undefined && empty.hint !== undefined && <p>{empty.hint}</p>}
-          </div>
-        )}
+        {steady.rows.length > 0 ? <Rows table={table} steady={steady} checked={checked} /> : <Empty table={table} />}
       </div>
       <Footer table={table} />
-      {steady.isOutdated && <div class="footer">The list has changed. It is updated when the pointer leaves it.</div>}
+      {steady.isOutdated && (
+        <div class="footer">
+          The list has changed. It is updated when {selected.length > 0 ? 'no row is checked' : 'the pointer leaves it'}
+          .
+        </div>
+      )}
+    </div>
+  );
+}
+
+/** Continues a search that has found nothing so far, and says that nothing matches only at its end. */
+function Empty({
+  table: { empty, search, isPartial, pageParam = 'page', next },
+}: {
+  readonly table: Table;
+}): JSX.Element {
+  const { route, hrefOf, shownHash } = useScope();
+  const hash = formatRoute(route);
+  /** The page to which the search has come from its first page, without a match. */
+  const reached = useRef<string | undefined>(undefined);
+  const isFromStart = route.params[pageParam] === undefined || reached.current === hash;
+  const target = isPartial === true && next !== undefined ? hrefOf({ ...route.params, [pageParam]: next }) : undefined;
+  useEffect(() => {
+    if (target === undefined || shownHash !== hash) return;
+    if (isFromStart) reached.current = target;
+    location.replace(target);
+  }, [target, shownHash]);
+  const term = search === undefined ? undefined : route.params['search'];
+  const noMatch = `${isFromStart ? 'Nothing' : 'Nothing else'} matches “${term}”`;
+  if (target !== undefined) return <p class="loading">Searching…</p>;
+  return (
+    <div class="empty">
+      <strong>{term === undefined ? empty.title : noMatch}</strong>
+      {term === undefined && empty.hint !== undefined && <p>{empty.hint}</p>}
     </div>
   );
 }
@@ -81,7 +110,7 @@ function Rows({ table: { title, isSummary }, steady: { columns, rows }, checked 
     />
   );
   return (
-    <section class="scrolls" aria-label={title} tabindex={0}>
+    <section class="scrolls" aria-label={title} ref={useFitting()}>
       <table class={hasActions ? 'list with-actions' : isSummary ? 'list summary' : 'list'}>
         <thead>
           <tr>

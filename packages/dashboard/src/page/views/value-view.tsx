@@ -7,6 +7,10 @@ import { useScope } from './scope.ts';
 /** An excerpt of up to this length always fits its cell. */
 const FITTING_LENGTH = 32;
 
+const UNBROKEN_LENGTH = 24;
+
+const lengthOf = (text: string): string => (text.length <= UNBROKEN_LENGTH ? 'short' : 'long');
+
 interface Props {
   readonly value: Value;
   /** Shows a time with its date and zone, and an excerpt on several lines. */
@@ -16,11 +20,11 @@ interface Props {
 export function ValueView({ value, isDetailed = false }: Props): JSX.Element {
   const { hrefOf, expand } = useScope();
   if (value === null) return <span class="none">–</span>;
-  if (typeof value === 'string') return <bdi>{value}</bdi>;
+  if (typeof value === 'string') return <bdi class={lengthOf(value)}>{value}</bdi>;
   switch (value.kind) {
     case 'link':
       return (
-        <a href={hrefOf(value.to)} class={value.isCode === true ? 'id' : undefined}>
+        <a href={hrefOf(value.to)} class={`${lengthOf(value.text)} ${value.isCode === true ? 'id' : ''}`}>
           <bdi>{value.text === '' ? '(empty)' : value.text}</bdi>
         </a>
       );

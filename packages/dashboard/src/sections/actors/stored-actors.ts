@@ -65,16 +65,21 @@ export async function findActors(shared: Shared, groups: readonly ActorGroup[], 
 }
 
 export const actorActions: NonNullable<Section['actions']> = {
-  async delete(shared, params) {
-    const [type, id] = [required(params, 'type'), required(params, 'id')];
-    if (!(await adminOf(shared, params).delete(type, id))) throw conflict('This actor no longer has anything stored.');
-    return `Deleted ${type} ${id}.`;
+  delete: {
+    async run(shared, params) {
+      const [type, id] = [required(params, 'type'), required(params, 'id')];
+      if (!(await adminOf(shared, params).delete(type, id)))
+        throw conflict('This actor no longer has anything stored.');
+      return `Deleted ${type} ${id}.`;
+    },
   },
-  async drop(shared, params) {
-    const [type, id, message] = [required(params, 'type'), required(params, 'id'), required(params, 'message')];
-    if (!(await adminOf(shared, params).dropMessage(type, id, message)))
-      throw conflict('This actor no longer has the message.');
-    return 'Dropped the message.';
+  drop: {
+    async run(shared, params) {
+      const [type, id, message] = [required(params, 'type'), required(params, 'id'), required(params, 'message')];
+      if (!(await adminOf(shared, params).dropMessage(type, id, message)))
+        throw conflict('This actor no longer has the message.');
+      return 'Dropped the message.';
+    },
   },
 };
 

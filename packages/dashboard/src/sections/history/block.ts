@@ -19,6 +19,7 @@ const PERIODS = {
 } as const;
 const PERIOD_NAMES = Object.keys(PERIODS) as readonly (keyof typeof PERIODS)[];
 
+const ERRORS_TITLE = 'Errors, most frequent first';
 const ERROR_ROWS = 5;
 const PART_ROWS = 10;
 /** These groups stand for many different errors, so no search finds their items. */
@@ -63,9 +64,17 @@ export async function historyBlock(source: HistorySource, nowMs: number, params:
 /** Returns the parameter `period`, so that a link to another history keeps it. */
 export const periodIn = ({ period }: Params): Params => (period === undefined ? {} : { period });
 
-/** A user who has asked for certain items gets their list first. */
-export const aroundList = (history: History, list: Table, params: Params): Block[] =>
-  'state' in params || 'error' in params ? [list, history] : [history, list];
+/**
+ * Orders the history and the list of a queue or workflow. A user who has asked for certain items gets their list before
+ * the charts. The errors come first, unless the list is that of one of them.
+ */
+export function aroundList(history: History, list: Table, params: Params): Block[] {
+  if ('error' in params) return [list, history];
+  const errors = history.tables.filter(({ title }) => title === ERRORS_TITLE);
+  const others = { ...history, tables: history.tables.filter((table) => !errors.includes(table)) };
+  const isListFirst = ['state', 'key', 'search'].some((name) => name in params);
+  return [...errors, ...(isListFirst ? [list, others] : [others, list])];
+}
 
 export const hasFigures = ({ added, completed, retried, failed, backlog, wait }: StatsFigures): boolean =>
   added + completed + retried + failed > 0 || (backlog ?? wait) !== undefined;
@@ -98,7 +107,7 @@ function errorsTable({ errors }: Stats, source: HistorySource, params: Params): 
   return [
     {
       kind: 'table',
-      title: 'Errors, most frequent first',
+      title: ERRORS_TITLE,
       columns: shown.map(([title]) => title),
       rows: items.map((error) => ({ id: error.id, cells: shown.map(([, cellOf]) => cellOf(error)) })),
       empty: { title: 'No errors' },

@@ -1,7 +1,8 @@
 /** Names the group of errors by which a list is filtered. */
 import type { Stats, StatsOptions } from '@quorate/engines';
 import { describeErrorGroup } from '@quorate/engines/internal';
-import type { Params } from '../../views.ts';
+import type { Block, Params } from '../../views.ts';
+import { link, notice } from '../values.ts';
 
 const HOUR_MS = 3_600_000;
 /** The last hour is cheaper to read than all that is kept, and usually has the group. */
@@ -17,4 +18,15 @@ export async function errorGroupTitle(
     if (group !== undefined) return describeErrorGroup(group);
   }
   return id;
+}
+
+/** Says which error the lists below it are limited to, and links to the view `all` without that filter. */
+export async function errorNotice(
+  owner: Parameters<typeof errorGroupTitle>[0],
+  all: Params,
+  params: Params,
+): Promise<Block[]> {
+  if (!params['error']) return [];
+  const text = `Only the work whose last error is: ${await errorGroupTitle(owner, params)}`;
+  return [notice(text, 'warning', link('Show all', all))];
 }

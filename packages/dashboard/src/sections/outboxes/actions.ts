@@ -2,12 +2,21 @@
  * The dead letters of a key are retried or dropped together, which keeps their order. So each action first shows how
  * many it concerns. The store then leaves a key alone that has gained a dead letter since.
  */
-import type { OutboxStore } from '@quorate/engines';
-import { attach, BATCH_MAX_BYTES, unblockKey, withTimeouts } from '@quorate/engines/internal';
-import { conflict, required, type Section, type Shared } from '../../section.ts';
+import type { DeadLetter, OutboxStore } from '@quorate/engines';
+import { attach, BATCH_MAX_BYTES, toJsonText, unblockKey, withTimeouts } from '@quorate/engines/internal';
+import {
+  type ActionForm,
+  ALL_FORMS,
+  conflict,
+  formOf,
+  required,
+  type SectionAction,
+  type Shared,
+} from '../../section.ts';
 import type { Params, Preview } from '../../views.ts';
-import { changePages } from '../bulk.ts';
+import { changePages, REPEAT } from '../bulk.ts';
 import { integerIn, selectedIn } from '../inputs.ts';
+import { matches } from '../paging.ts';
 import { counted } from '../values.ts';
 
 const SCAN_LETTERS = 1000;
@@ -29,13 +38,27 @@ async function deadLettersByKey(shared: Shared, outbox: string): Promise<ByKey> 
   }
 }
 
-/** Returns the keys of the selected rows, of the one dead letter at `position`, or else all keys. */
+export const matchesSearch = (params: Params, { id, key, why, body }: DeadLetter): boolean =>
+  matches(params, [id, key, why, toJsonText(body)]);
+
+async function positionsIn(shared: Shared, params: Params, form: ActionForm): Promise<number[]> {
+  if (form === 'one') return [integerIn(params, 'position')];
+  if (form === 'selection') return selectedIn(params).map(({ seen }) => Number(seen));
+  const positions: number[] = [];
+  for (let after = 0; ;) {
+    const letters = await shared.outbox(required(params, 'outbox')).deadLetters({ limit: SCAN_LETTERS, after });
+    if (letters.length === 0) return positions;
+    positions.push(...letters.filter((letter) => matchesSearch(params, letter)).map(({ position }) => position));
+    after = letters.at(-1)!.position;
+  }
+}
+
+/** Returns the keys of the selected rows, of the one dead letter at `position`, or else of the whole list. */
 async function targetsOf(shared: Shared, params: Params): Promise<ByKey> {
   const all = [...(await deadLettersByKey(shared, shared.outbox(required(params, 'outbox')).name))];
-  if (params['rows'] === undefined && params['position'] === undefined) return new Map(all);
-  const chosen =
-    params['rows'] === undefined ? [required(params, 'position')] : selectedIn(params).map(({ seen }) => seen);
-  const wanted = new Set(chosen.map(Number));
+  const form = formOf(params, 'position');
+  if (form === 'list' && params['search'] === undefined) return new Map(all);
+  const wanted = new Set(await positionsIn(shared, params, form));
   return new Map(all.filter(([, positions]) => positions.some((position) => wanted.has(position))));
 }
 
@@ -62,15 +85,19 @@ async function change(shared: Shared, params: Params, verb: string, action: 'ret
     for (const key of targets.keys())
       yield unblockKey(context, required(params, 'outbox'), key, action, undefined, through);
   }
-  return changePages(verb, 'dead letter', keyByKey());
+  const { total, isComplete } = await changePages('dead letter', keyByKey());
+  return `${verb} ${counted(total, 'dead letter')}.${isComplete ? '' : REPEAT}`;
 }
 
-export const PREVIEWS: NonNullable<Section['previews']> = {
-  retry: (shared, params) => preview(shared, params, 'requeues'),
-  drop: (shared, params) => preview(shared, params, 'deletes'),
-};
-
-export const ACTIONS: NonNullable<Section['actions']> = {
-  retry: (shared, params) => change(shared, params, 'Requeued', 'retry'),
-  drop: (shared, params) => change(shared, params, 'Dropped', 'drop'),
+export const ACTIONS: Readonly<Record<string, SectionAction>> = {
+  retry: {
+    forms: ALL_FORMS,
+    preview: (shared, params) => preview(shared, params, 'requeues'),
+    run: (shared, params) => change(shared, params, 'Requeued', 'retry'),
+  },
+  drop: {
+    forms: ALL_FORMS,
+    preview: (shared, params) => preview(shared, params, 'deletes'),
+    run: (shared, params) => change(shared, params, 'Dropped', 'drop'),
+  },
 };

@@ -1,10 +1,9 @@
 import type { DeadLetter } from '@quorate/engines';
-import { toJsonText } from '@quorate/engines/internal';
 import { type Matches, notFound, required, type Section, type Shared } from '../../section.ts';
 import type { Action, Block, Params, Table, View } from '../../views.ts';
 import { integerIn } from '../inputs.ts';
 import { processesRunning, processLink } from '../instances.ts';
-import { cursorFooter, matches, PAGE_ROWS, pageOf } from '../paging.ts';
+import { cursorFooter, PAGE_ROWS, pageOf, searchFooter } from '../paging.ts';
 import { findInEach, findNames, MATCHES_MAX, merged } from '../search.ts';
 import { unknownNameView } from '../unknown-name.ts';
 import {
@@ -20,7 +19,7 @@ import {
   notice,
   time,
 } from '../values.ts';
-import { ACTIONS, PREVIEWS } from './actions.ts';
+import { ACTIONS, matchesSearch } from './actions.ts';
 
 const TITLE = 'Outboxes';
 /** No index covers bodies, so a search reads this many dead letters and then offers to continue. */
@@ -36,7 +35,6 @@ export const outboxesSection: Section = {
     if (params['outbox'] === undefined) return { title: TITLE, blocks: [await outboxesTable(shared, params)] };
     return params['position'] === undefined ? outboxView(shared, params) : deadLetterView(shared, params);
   },
-  previews: PREVIEWS,
   actions: ACTIONS,
   searches: {
     covered: 'Part of a name, or of the id, key, body or error of a dead letter',
@@ -132,7 +130,7 @@ async function readPage(shared: Shared, outbox: string, params: Params) {
     if (batch.length === 0) return { letters, searched, next: undefined };
     for (const letter of batch) {
       if (letters.length === PAGE_ROWS) return { letters, searched, next: String(after) };
-      if (matches(params, [letter.id, letter.key, letter.why, toJsonText(letter.body)])) letters.push(letter);
+      if (matchesSearch(params, letter)) letters.push(letter);
       after = letter.position;
       searched++;
     }
@@ -142,7 +140,7 @@ async function readPage(shared: Shared, outbox: string, params: Params) {
 
 async function deadLettersTable(shared: Shared, outbox: string, params: Params): Promise<Table> {
   const { letters, searched, next } = await readPage(shared, outbox, params);
-  const isSearch = params['search'] !== undefined;
+  const { search } = params;
   return {
     kind: 'table',
     title: 'Dead letters',
@@ -160,12 +158,9 @@ async function deadLettersTable(shared: Shared, outbox: string, params: Params):
       actions: actionsOf({ outbox, position: String(position) }),
     })),
     empty: { title: 'No dead letters', hint: 'A message appears here when the relay has given up on it.' },
-    actions: isSearch || letters.length === 0 ? [] : actionsOf({ outbox }, ' all'),
+    actions: letters.length === 0 ? [] : actionsOf({ outbox, ...(search && { search }) }, ' all'),
     selectionActions: actionsOf({ outbox }),
-    ...cursorFooter(next),
-    note: isSearch
-      ? `Searched ${counted(searched, 'dead letter')}.${next ? ' The next page continues the search.' : ''}`
-      : undefined,
+    ...(search === undefined ? cursorFooter(next) : searchFooter(counted(searched, 'dead letter'), next)),
   };
 }
 

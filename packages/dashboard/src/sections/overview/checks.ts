@@ -9,7 +9,7 @@ import {
   signalQueueOf,
   tally,
 } from '@quorate/engines/internal';
-import { byName, type ClusterStatus, healthProblem, nameOf } from '../../cluster/status.ts';
+import { byName, type ClusterStatus, healthProblem, isUnreachable, nameOf } from '../../cluster/status.ts';
 import type { Shared } from '../../section.ts';
 import type { Params, Value } from '../../views.ts';
 import { group, link } from '../values.ts';
@@ -52,12 +52,14 @@ const RUN_STATES: Partial<Record<Problem['kind'], string>> = {
   paused: 'queued',
 };
 
+const schedulesWith = (kind: Problem['kind'] | undefined): Params => (kind === 'failing' ? { show: 'failed' } : {});
+
 const PLACES: Readonly<Record<Problem['feature'], Place>> = {
   queue: {
     section: 'queues',
     noun: 'Queue',
     to(queue, part, kind) {
-      if (part === 'schedules') return { section: 'schedules', queue };
+      if (part === 'schedules') return { section: 'schedules', queue, ...schedulesWith(kind) };
       if (part === 'intake') return { queue: INTAKE_PREFIX + queue };
       if (part === 'actions') return { queue: actionQueueOf(queue) };
       return { queue, ...(kind && JOB_STATES[kind] && { state: JOB_STATES[kind] }) };
@@ -67,7 +69,7 @@ const PLACES: Readonly<Record<Problem['feature'], Place>> = {
     section: 'workflows',
     noun: 'Workflow',
     to(workflow, part, kind) {
-      if (part === 'schedules') return { section: 'schedules', workflow };
+      if (part === 'schedules') return { section: 'schedules', workflow, ...schedulesWith(kind) };
       if (part === 'intake') return { section: 'queues', queue: signalQueueOf(workflow) };
       if (part === 'actions') return { section: 'queues', queue: actionQueueOf(queueOfWorkflow(workflow)) };
       return { workflow, ...(kind && RUN_STATES[kind] && { state: RUN_STATES[kind] }) };
@@ -135,9 +137,12 @@ export const membersCheck = (read: (waitMs: number) => Promise<ClusterStatus>): 
     const isLeaderless = status.leaderId === null && known.length === status.members.length;
     return known.toSorted(byName).map((member) => {
       const alarm = status.alarms.find(({ memberId }) => memberId === member.id)?.alarm;
-      // A range without a leader is listed once, by the check of the cluster.
+      // A range without a leader is listed once, by the check of the cluster. A missing replica is the fault of the
+      // member that is unreachable, although the others report it.
       const problems = (member.health?.stores.flatMap((store) => store.problems) ?? []).filter(
-        ({ code, severity }) => !(code === 'no-leader' && severity === 'alarm'),
+        ({ code, severity }) =>
+          !(code === 'no-leader' && severity === 'alarm') &&
+          !(code === 'under-replicated' && known.some(isUnreachable)),
       );
       const fault =
         healthProblem(member, status) ??

@@ -2,7 +2,7 @@ import { memory } from '@quorate/engines/memory';
 import { expect, test, vi } from 'vitest';
 import { DashboardApi } from '../../api.ts';
 import { clusterOf, member } from '../../cluster/cluster.fixture.ts';
-import type { ClusterStatus } from '../../cluster/status.ts';
+import type { ClusterStatus, Member } from '../../cluster/status.ts';
 import type { Shared } from '../../section.ts';
 import type { Badge, Link } from '../../views.ts';
 
@@ -53,6 +53,16 @@ test('an unreachable member and an alarm are problems, and a member that has not
   expect((await overview(shared, status)).problems).toEqual([
     ['Alarm: no-space', { section: 'members' }],
     ['n2 is unreachable', { section: 'members' }],
+  ]);
+});
+
+test('only the member that is down is unhealthy, although the others miss its replicas', async () => {
+  await using shared = open();
+  const problems = [{ code: 'under-replicated', severity: 'warning', message: 'a replica is unreachable' }];
+  const health = { ...member('n1').health!, stores: [{ store: 'kv', problems }] } as unknown as Member['health'];
+  const members = [member('n1', { health }), member('n2', { health }), member('n3', { problem: 'connection refused' })];
+  expect((await overview(shared, clusterOf(members))).problems).toEqual([
+    ['n3 is unreachable', { section: 'members' }],
   ]);
 });
 

@@ -139,7 +139,9 @@ function problemsTable(problems: readonly Listed[], params: Params): Table {
 }
 
 function healthyTable(results: readonly Result[], params: Params): Table {
-  const rows = results.flatMap(({ check: { section, noun }, findings = [] }) =>
+  // What was healthy at an earlier check may no longer be.
+  const current = results.filter(({ pending }) => pending === undefined);
+  const rows = current.flatMap(({ check: { section, noun }, findings = [] }) =>
     findings
       .filter(({ symptoms }) => symptoms.length === 0)
       .map(

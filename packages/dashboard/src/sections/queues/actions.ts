@@ -4,30 +4,29 @@ import {
   isIntakeQueue,
   isInternalQueue,
   type JobChange,
-  type Seen,
+  type ListedJob,
   SeenJobs,
-  storedIdsOf,
 } from '@quorate/engines/internal';
-import { changedSince, conflict, notFound, required, type Section, type Shared } from '../../section.ts';
-import type { Params, Preview } from '../../views.ts';
-import { changePages, changeSelected, confirmedIn, listedIn, previewList } from '../bulk.ts';
-import { finishFilterIn } from '../finish-filter.ts';
+import { ALL_FORMS, conflict, notFound, required, type SectionAction, type Shared } from '../../section.ts';
+import type { Params } from '../../views.ts';
+import { type Batch, type Item, type ItemChange, type Items, itemAction } from '../bulk.ts';
 import { oneOf } from '../inputs.ts';
+import { counted, time } from '../values.ts';
 import { deleteQueue, previewDeletion } from './deletion.ts';
-import { whyWaiting } from './waiting.ts';
+import { jobFilterIn } from './filter.ts';
+import { isFinished, STATE_NAMES } from './states.ts';
+import { obstacleOfQueue, whyWaiting } from './waiting.ts';
 
 const PRIORITY_MAX = 1000;
-export const HOUR_MS = 3_600_000;
-const KEY_PAGE_JOBS = 1000;
-const QUEUED = ['waiting', 'delayed'] as const;
+const HOUR_MS = 3_600_000;
+const PAGE_JOBS = 1000;
+/** A payload can have a mebibyte. */
+const SEARCHED_PAGE_JOBS = 100;
 
 export function queueOf(shared: Shared, params: Params): Queue {
   const name = required(params, 'queue');
   // The rejected messages of an intake can be handled like any dead letters.
-  const { action = 'redrive', each = action } = params;
-  const isAllowed =
-    isIntakeQueue(name) &&
-    ['redrive', 'redrive-key', 'delete', 'redrive-all', 'purge'].includes(action === 'selection' ? each : action);
+  const isAllowed = isIntakeQueue(name) && ['redrive', 'delete'].includes(params['action'] ?? 'redrive');
   if (isInternalQueue(name) && !isAllowed)
     throw notFound(`The queue ${name} is internal. Use the page of its feature.`);
   return shared.queue(name);
@@ -37,116 +36,86 @@ export function queueOf(shared: Shared, params: Params): Queue {
 export const seenOf = ({ state, attempts, finishedAt, runAt }: QueueJobInfo): string =>
   [state, attempts, Number(finishedAt ?? runAt ?? 0)].join('.');
 
-/** Returns whether it has changed any of the jobs. */
-async function changeAny(shared: Shared, { name }: Queue, change: JobChange, seen: Seen): Promise<boolean> {
-  const counts = await Array.fromAsync(new SeenJobs(attach(shared, 'dashboard'), name, seen).change(change));
-  return counts.some((count) => count > 0);
-}
+type Job = ListedJob & Item;
 
-/** Changes a job unless it has left its state since it was read, or has finished again. */
-const ifUnchanged =
-  (change: JobChange) =>
-  (shared: Shared, queue: Queue, { id, state, addedAt, finishedAt }: QueueJobInfo): Promise<boolean> => {
-    const condition = { states: [state], addedUntilMs: Number(addedAt), finishedUntilMs: finishedAt?.getTime() };
-    return changeAny(shared, queue, change, { condition, ids: new Set(storedIdsOf(queue.name, id)) });
+const itemOf = (job: ListedJob): Job => ({ ...job, jobStates: [job.state], seen: seenOf(job) });
+
+const jobsOf = (shared: Shared, params: Params): SeenJobs =>
+  new SeenJobs(attach(shared, 'dashboard'), queueOf(shared, params).name);
+
+const JOBS: Items<Job> = {
+  noun: 'job',
+  async get(shared, params, id) {
+    const job = await jobsOf(shared, params).get(id);
+    return job && itemOf(job);
+  },
+  statesIn: (params) => [oneOf(params, 'state', STATE_NAMES)],
+  async *list(shared, params, asOfMs, isOldestFirst) {
+    const state = oneOf(params, 'state', STATE_NAMES);
+    const { listed, test = () => true, readsPayload } = jobFilterIn(state, params);
+    // Without an end, a job that is redriven and fails again would extend the list forever.
+    const finishedUntil = new Date(Math.min(asOfMs + 1, listed.finishedUntil?.getTime() ?? Infinity));
+    const options = {
+      ...listed,
+      ...(isFinished(state) && { finishedUntil, reverse: isOldestFirst && listed.key === undefined }),
+      ...(readsPayload ? { limit: SEARCHED_PAGE_JOBS } : { limit: PAGE_JOBS, valueMaxBytes: 0 }),
+    };
+    // The dead letters of a key can be listed only latest first.
+    const isReversedHere = isOldestFirst && state === 'dead' && listed.key !== undefined;
+    const pages: Job[][] = [];
+    let cursor: string | undefined;
+    do {
+      const { jobs, next } = await jobsOf(shared, params).list(state, { ...options, cursor });
+      const page = jobs
+        .filter((job) => Number(job.addedAt) <= asOfMs && test(job))
+        .map((job) => itemOf({ ...job, data: null, result: undefined }));
+      if (isReversedHere) pages.unshift(page.reverse());
+      else yield page;
+      cursor = next;
+    } while (cursor !== undefined);
+    yield* pages;
+  },
+};
+
+const inState =
+  (...states: readonly QueueJobState[]) =>
+  ({ state }: Job): boolean =>
+    states.includes(state);
+
+const inStore =
+  (change: JobChange): ItemChange<Job>['change'] =>
+  (shared, params, batch) =>
+    jobsOf(shared, params).change(change, batch);
+
+/** For changes that the store cannot make conditional. */
+const oneByOne =
+  (change: (queue: Queue, id: string) => Promise<boolean>) =>
+  async (shared: Shared, params: Params, { ids }: Batch): Promise<number> => {
+    let count = 0;
+    for (const id of ids) if (await change(queueOf(shared, params), id)) count++;
+    return count;
   };
 
-/** Redrives the dead letters of a job's key that had failed when the page showed the job. */
-async function redriveKey(shared: Shared, queue: Queue, { key }: QueueJobInfo, params: Params): Promise<boolean> {
-  if (key === undefined) return false;
-  const letters: string[][] = [];
-  let cursor: string | undefined;
-  do {
-    const { jobs, next } = await queue.list('dead', { key, cursor, limit: KEY_PAGE_JOBS, valueMaxBytes: 0 });
-    letters.push(...jobs.map(({ id }) => storedIdsOf(queue.name, id)));
-    cursor = next;
-  } while (cursor !== undefined);
-  // The earliest goes first, so that the key keeps its order.
-  return changeAny(shared, queue, 'redrive', { ...listedIn(params, ['dead']), ids: new Set(letters.reverse().flat()) });
+/** Adds what still holds back the jobs that an action has made due. */
+const withObstacle =
+  (report: (jobs: string) => string): ItemChange<Job>['report'] =>
+  async (jobs, shared, params) => {
+    const queue = queueOf(shared, params);
+    const obstacleOf = async (id: string | undefined): Promise<string | undefined> => {
+      const job = id === undefined ? undefined : await queue.get(id);
+      return job === undefined ? obstacleOfQueue(queue) : (await whyWaiting(queue, job))?.text;
+    };
+    // The action itself has succeeded, even if this fails.
+    const obstacle = isIntakeQueue(queue.name) ? undefined : await obstacleOf(params['job']).catch(() => undefined);
+    return obstacle === undefined ? report(jobs) : `${report(jobs)} ${obstacle}`;
+  };
+
+const STILL_COMPLETES = 'A running job is asked to stop, and still completes if its handler returns.';
+
+async function delay(queue: Queue, id: string): Promise<boolean> {
+  const { runAt } = (await queue.get(id)) ?? {};
+  return queue.update(id, runAt === undefined ? { delayMs: HOUR_MS } : { runAt: new Date(Number(runAt) + HOUR_MS) });
 }
-
-interface JobAction {
-  readonly states: readonly QueueJobState[];
-  /** Returns false if the job has left its state since it was read. The store checks that with the change. */
-  run(shared: Shared, queue: Queue, job: QueueJobInfo, params: Params): Promise<boolean>;
-  readonly done: string;
-  /** Whether the job is due afterwards, so that the operator should learn what still holds it back. */
-  readonly makesDue?: boolean;
-}
-
-const JOB_ACTIONS = {
-  cancel: {
-    states: ['waiting', 'delayed', 'running'],
-    run: ifUnchanged('cancel'),
-    done: 'Cancelled the job. If it is running, its handler is asked to stop.',
-  },
-  redrive: {
-    states: ['dead'],
-    run: ifUnchanged('redrive'),
-    done: 'The job is due again.',
-    makesDue: true,
-  },
-  'redrive-key': {
-    states: ['dead'],
-    run: redriveKey,
-    done: 'The dead letters with this key are due again.',
-    makesDue: true,
-  },
-  run: {
-    states: ['delayed'],
-    run: (_, queue, { id }) => queue.runNow(id),
-    done: 'The job is due now.',
-    makesDue: true,
-  },
-  delay: {
-    states: ['waiting', 'delayed'],
-    run: (_, queue, { id, runAt }) =>
-      queue.update(id, runAt === undefined ? { delayMs: HOUR_MS } : { runAt: new Date(Number(runAt) + HOUR_MS) }),
-    done: 'Delayed the job by an hour.',
-  },
-  prioritise: {
-    states: ['waiting', 'delayed'],
-    run: (_, queue, { id }) => queue.update(id, { priority: PRIORITY_MAX }),
-    done: 'The job has the highest priority.',
-  },
-  delete: {
-    states: ['completed', 'dead', 'cancelled'],
-    run: ifUnchanged('delete'),
-    done: 'Deleted the job.',
-  },
-} satisfies Record<string, JobAction>;
-
-const JOB_ACTION_NAMES = Object.keys(JOB_ACTIONS) as (keyof typeof JOB_ACTIONS)[];
-
-async function changeJob(action: JobAction, shared: Shared, params: Params): Promise<string> {
-  const queue = queueOf(shared, params);
-  const seen = required(params, 'seen');
-  const job = await queue.get(required(params, 'job'));
-  if (job === undefined || seenOf(job) !== seen) throw changedSince('The job', job !== undefined);
-  if (!action.states.includes(job.state)) throw conflict(`This cannot be done to a job that is ${job.state}.`);
-  if (!(await action.run(shared, queue, job, params))) throw conflict('The job has just changed, so nothing was done.');
-  const obstacle =
-    action.makesDue === true && !isIntakeQueue(queue.name)
-      ? await whyWaiting(queue, job).catch(() => undefined)
-      : undefined;
-  return obstacle === undefined ? action.done : `${action.done} ${obstacle}`;
-}
-
-/** The jobs of a list, within its period if it has one. */
-function jobsOf(shared: Shared, params: Params, seen: Seen): SeenJobs {
-  return new SeenJobs(attach(shared, 'dashboard'), queueOf(shared, params).name, seen, finishFilterIn(params));
-}
-
-const previewAll = (shared: Shared, params: Params, state: QueueJobState, verb: string): Promise<Preview> =>
-  previewList(verb, 'job', [state], jobsOf(shared, params, listedIn(params, [state])).ids());
-
-const changeAll = (
-  shared: Shared,
-  params: Params,
-  state: QueueJobState,
-  verb: string,
-  change: JobChange,
-): Promise<string> => changePages(verb, 'job', jobsOf(shared, params, confirmedIn(params, [state])).change(change));
 
 export async function setPaused(queue: Queue, isPaused: boolean, title: string = queue.name): Promise<void> {
   if ((await queue.counts({ limit: 1 })).isPaused === isPaused)
@@ -154,42 +123,79 @@ export async function setPaused(queue: Queue, isPaused: boolean, title: string =
   await (isPaused ? queue.pause() : queue.resume());
 }
 
-export const PREVIEWS: NonNullable<Section['previews']> = {
-  'redrive-all': async (shared, params) => previewAll(shared, params, 'dead', 'redrives'),
-  'cancel-all': async (shared, params) => previewAll(shared, params, oneOf(params, 'state', QUEUED), 'cancels'),
-  purge: async (shared, params) =>
-    previewAll(shared, params, oneOf(params, 'state', JOB_ACTIONS.delete.states), 'deletes'),
-  'delete-queue': async (shared, params) => previewDeletion(queueOf(shared, params)),
-};
-
-export const ACTIONS: NonNullable<Section['actions']> = {
-  ...Object.fromEntries(
-    JOB_ACTION_NAMES.map((name) => [
-      name,
-      (shared: Shared, params: Params) => changeJob(JOB_ACTIONS[name], shared, params),
-    ]),
-  ),
-  async selection(shared, params) {
-    const queue = queueOf(shared, params);
-    const { states, run }: JobAction = JOB_ACTIONS[oneOf(params, 'each', JOB_ACTION_NAMES)];
-    return changeSelected(params, 'job', async ({ id, seen }) => {
-      const job = await queue.get(id);
-      return job !== undefined && seenOf(job) === seen && states.includes(job.state) && run(shared, queue, job, params);
-    });
+export const ACTIONS: Readonly<Record<string, SectionAction>> = {
+  redrive: itemAction(JOBS, {
+    forms: ALL_FORMS,
+    verb: 'redrives',
+    appliesTo: inState('dead'),
+    isOldestFirst: true,
+    change: inStore('redrive'),
+    report: withObstacle((jobs) => `Redrove ${jobs}.`),
+  }),
+  cancel: itemAction(JOBS, {
+    forms: ALL_FORMS,
+    verb: 'cancels',
+    appliesTo: inState('waiting', 'delayed', 'running'),
+    async explain(_shared, _params, jobs, count) {
+      if (!jobs.some(inState('running'))) return {};
+      const message = `This requests the cancellation of ${counted(count, 'job')}. ${STILL_COMPLETES}`;
+      return { message, params: { running: 'true' } };
+    },
+    change: inStore('cancel'),
+    report: (jobs, _shared, { running }) =>
+      running ? `Cancellation requested for ${jobs}. ${STILL_COMPLETES}` : `Cancelled ${jobs}.`,
+  }),
+  delete: itemAction(JOBS, {
+    forms: ALL_FORMS,
+    verb: 'deletes',
+    appliesTo: ({ state }) => isFinished(state),
+    change: inStore('delete'),
+    report: (jobs) => `Deleted ${jobs}.`,
+  }),
+  run: itemAction(JOBS, {
+    forms: ALL_FORMS,
+    verb: 'ends the delay of',
+    appliesTo: inState('delayed'),
+    isOldestFirst: true,
+    change: oneByOne((queue, id) => queue.runNow(id)),
+    report: withObstacle((jobs) => `Ended the delay of ${jobs}.`),
+  }),
+  delay: itemAction(JOBS, {
+    forms: ['one'],
+    verb: 'delays',
+    appliesTo: inState('waiting', 'delayed'),
+    async explain(_shared, _params, [job]) {
+      const { runAt } = job!;
+      const facts = [
+        ['Due', time(runAt) ?? 'now'],
+        ['Due afterwards', runAt === undefined ? 'in 1 h' : time(Number(runAt) + HOUR_MS)],
+      ] as const;
+      return { facts };
+    },
+    change: oneByOne(delay),
+    report: (jobs) => `Delayed ${jobs} by an hour.`,
+  }),
+  prioritise: itemAction(JOBS, {
+    forms: ['one'],
+    verb: 'gives the highest priority to',
+    appliesTo: inState('waiting', 'delayed'),
+    change: oneByOne((queue, id) => queue.update(id, { priority: PRIORITY_MAX })),
+    report: (jobs) => `Gave the highest priority to ${jobs}.`,
+  }),
+  pause: {
+    async run(shared, params) {
+      await setPaused(queueOf(shared, params), true);
+      return `Paused ${params['queue']}. Running jobs continue.`;
+    },
   },
-  async pause(shared, params) {
-    await setPaused(queueOf(shared, params), true);
-    return `Paused ${params['queue']}. Running jobs continue.`;
+  resume: {
+    async run(shared, params) {
+      await setPaused(queueOf(shared, params), false);
+      return `Resumed ${params['queue']}.`;
+    },
   },
-  async resume(shared, params) {
-    await setPaused(queueOf(shared, params), false);
-    return `Resumed ${params['queue']}.`;
+  'delete-queue': {
+    preview: async (shared, params) => previewDeletion(queueOf(shared, params)),
+    run: async (shared, params) => deleteQueue(shared, queueOf(shared, params), params),
   },
-  'redrive-all': async (shared, params) => changeAll(shared, params, 'dead', 'Redrove', 'redrive'),
-  async 'cancel-all'(shared, params) {
-    return changeAll(shared, params, oneOf(params, 'state', QUEUED), 'Cancelled', 'cancel');
-  },
-  purge: async (shared, params) =>
-    changeAll(shared, params, oneOf(params, 'state', JOB_ACTIONS.delete.states), 'Deleted', 'delete'),
-  'delete-queue': async (shared, params) => deleteQueue(shared, queueOf(shared, params), params),
 };

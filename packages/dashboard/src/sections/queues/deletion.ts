@@ -35,8 +35,10 @@ async function schedulesOf(queue: Queue): Promise<{ readonly ids: readonly strin
 
 export async function previewDeletion(queue: Queue): Promise<Preview> {
   const { ids, digest } = await schedulesOf(queue);
-  const message = `This deletes these jobs and ${counted(ids.length, 'schedule')}. Jobs that are added later stay.`;
-  return { message, params: { seen: digest } };
+  const { isPaused } = await queue.counts({ limit: 1 });
+  const effect = `This deletes these jobs and ${counted(ids.length, 'schedule')}. Jobs that are added later stay.`;
+  const pause = ' The pause ends with the queue, so workers start the next job that is added.';
+  return { message: isPaused ? effect + pause : effect, isWarning: isPaused, params: { seen: digest } };
 }
 
 export async function deleteQueue(shared: Shared, queue: Queue, params: Params): Promise<string> {
@@ -52,6 +54,6 @@ export async function deleteQueue(shared: Shared, queue: Queue, params: Params):
   );
   const jobs = counted(deleted, 'job');
   return isEmpty
-    ? `Deleted ${queue.name} with ${jobs}.`
+    ? `Deleted ${queue.name} with ${jobs}. It stays listed while it has statistics of the last hour.`
     : `Deleted ${jobs}. ${queue.name} still exists, because it has received jobs since the page showed it.`;
 }

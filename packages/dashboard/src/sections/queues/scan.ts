@@ -3,13 +3,9 @@ import { toJsonText } from '@quorate/engines/internal';
 
 /** A payload can have a mebibyte, so the first request is small and shows how large they are. */
 const FIRST_REQUEST_JOBS = 5;
+const FIRST_ABRIDGED_JOBS = 100;
 const REQUEST_JOBS_MAX = 500;
 const SCAN_CHARACTERS_MAX = 8 * 1024 ** 2;
-
-export interface ScannedJob extends QueueJobInfo {
-  /** The payload as JSON text. */
-  readonly json: string;
-}
 
 export interface Scan {
   readonly cursor?: string | undefined;
@@ -18,9 +14,9 @@ export interface Scan {
   /** No further request is made after this time. */
   readonly msMax: number;
   /** Larger payloads and results are not read. */
-  readonly valueMaxBytes?: number;
+  readonly valueMaxBytes?: number | undefined;
   /** Receives each batch, and returns false to stop. */
-  visit(jobs: readonly ScannedJob[]): boolean;
+  visit(jobs: readonly QueueJobInfo[]): boolean;
 }
 
 /**
@@ -34,15 +30,13 @@ export async function scan(
 ): Promise<string | undefined> {
   const deadline = performance.now() + msMax;
   let [read, characters] = [0, 0];
-  for (let limit = Math.min(FIRST_REQUEST_JOBS, jobsMax); ;) {
+  for (let limit = Math.min(valueMaxBytes === undefined ? FIRST_REQUEST_JOBS : FIRST_ABRIDGED_JOBS, jobsMax); ;) {
     const { jobs, next } = await queue.list(state, { ...filter, limit, cursor, valueMaxBytes });
-    const batch = jobs.map((job) => ({ ...job, json: toJsonText(job.data) ?? '' }));
-    read += batch.length;
-    for (const { json, result, log, errors } of batch)
-      characters += json.length + toJsonText([result, log, errors]).length;
+    read += jobs.length;
+    for (const { data, result, log, errors } of jobs) characters += toJsonText([data, result, log, errors]).length;
     const affordable = Math.floor(((SCAN_CHARACTERS_MAX - characters) * Math.max(1, read)) / Math.max(1, characters));
     limit = Math.min(4 * limit, REQUEST_JOBS_MAX, jobsMax - read, affordable);
     cursor = next;
-    if (!visit(batch) || cursor === undefined || limit < 1 || performance.now() > deadline) return cursor;
+    if (!visit(jobs) || cursor === undefined || limit < 1 || performance.now() > deadline) return cursor;
   }
 }

@@ -2,25 +2,35 @@ import type { Queue, QueueCounts, QueueJobState } from '@quorate/engines';
 import { isIntakeQueue, isInternalQueue } from '@quorate/engines/internal';
 import type { Section, Shared } from '../../section.ts';
 import type { Action, Badge, Fact, Params, Row, Table, Value, View } from '../../views.ts';
+import { conditionsIn } from '../filters.ts';
 import { aroundList, periodIn } from '../history/block.ts';
+import { errorNotice } from '../history/error-groups.ts';
 import { lastHourCell, lastHourOf, withActive } from '../history/last-hour.ts';
-import { oneOf } from '../inputs.ts';
-import { matches, pageOf } from '../paging.ts';
+import { nameIn, oneOf } from '../inputs.ts';
+import { lastReport } from '../instances.ts';
+import { matches, pageOf, SEARCH_MS_MAX } from '../paging.ts';
 import { findInEach, findNames, merged } from '../search.ts';
 import { serverTime } from '../server-time.ts';
+import { triggerBlocks } from '../streams/triggers.ts';
 import { unknownNameView } from '../unknown-name.ts';
 import { badge, capped, count, duration, group, link, time } from '../values.ts';
-import { ACTIONS, PREVIEWS, queueOf } from './actions.ts';
+import { ACTIONS, queueOf } from './actions.ts';
 import { deleteQueueAction } from './deletion.ts';
+import { countMatches, filtersOf, type Matching } from './filter.ts';
 import { findJobs } from './find.ts';
 import { queueHistory } from './history.ts';
 import { jobsTable, jobView } from './jobs.ts';
 import { abandonedNotice, isUnused } from './presence.ts';
 import { QUEUE_COUNT_MAX, STATE_NAMES, STATES } from './states.ts';
+import { heldKeyNotice, heldKeysBlocks } from './waiting.ts';
 
 const TITLE = 'Queues';
 /** Counting takes time in proportion to the result. It stops here in the list of queues. */
 const LIST_COUNT_MAX = 10_000;
+
+/** The jobs with an error are counted by reading this many of each state. */
+const ERROR_COUNT_MAX = 5000;
+const NO_JOBS: Matching = { count: 0, isCapped: false };
 
 const SORTS = [
   { id: 'name', label: 'By name' },
@@ -40,7 +50,6 @@ export function queuesSection(): Section {
       if (params['job'] !== undefined) return jobView(shared, queueOf(shared, params), params['job'], params);
       return isIntakeQueue(params['queue']) ? intakeView(shared, params) : queueView(shared, params);
     },
-    previews: PREVIEWS,
     actions: ACTIONS,
     searches: {
       covered: 'The whole id or key of a job, or part of the name of a queue',
@@ -125,18 +134,24 @@ async function queueView(shared: Shared, params: Params): Promise<View> {
   const queue = queueOf(shared, params);
   if (await isUnused(queue, queue)) {
     const [parts, known] = ['jobs, workers, schedules or statistics', await queueNames(shared)];
-    return unknownNameView({ section: TITLE, noun: 'queue', name: queue.name, parts, known });
+    const view = unknownNameView({ section: TITLE, noun: 'queue', name: queue.name, parts, known });
+    return { ...view, blocks: [...view.blocks, ...(await triggerBlocks(shared, 'queue', queue.name))] };
   }
-  const selected = oneOf(params, 'state', STATE_NAMES, 'waiting');
+  const wanted = params['state'] === undefined ? undefined : oneOf(params, 'state', STATE_NAMES);
   const atMs = await serverTime(shared);
   const counts = await queue.counts({ limit: QUEUE_COUNT_MAX + 1 });
+  const matching = await countFiltered(queue, counts, wanted ?? 'dead', params);
+  // A link to an error or a key opens the first state that has such jobs.
+  const selected = wanted ?? [...matching].find(([, { count }]) => count > 0)?.[0] ?? 'waiting';
+  const facts = STATE_NAMES.map((state): Fact => [STATES[state].label, countOf(counts, state, QUEUE_COUNT_MAX)]);
   const stats = STATE_NAMES.map((state) => ({
     label: STATES[state].label,
-    value: countOf(counts, state, QUEUE_COUNT_MAX),
-    to: { queue: queue.name, state, ...periodIn(params) },
-    isSelected: state === selected && !('error' in params),
+    value: matching.has(state)
+      ? ({ kind: 'count', ...matching.get(state)!, ...(state === 'dead' && { tone: 'bad' as const }) } as const)
+      : countOf(counts, state, QUEUE_COUNT_MAX),
+    to: { queue: queue.name, state, ...conditionsIn(filtersOf(state), params), ...periodIn(params) },
+    isSelected: state === selected,
   }));
-  const facts = stats.map(({ label, value }): Fact => [label, value]);
   return {
     title: queue.name,
     trail: [link(TITLE, {})],
@@ -144,18 +159,50 @@ async function queueView(shared: Shared, params: Params): Promise<View> {
     actions: [...actionsOf(queue.name, counts), deleteQueueAction(queue, atMs, facts)],
     blocks: [
       ...(counts.running > 0 ? await abandonedNotice(shared, queue, 'the running jobs') : []),
+      ...(params['key'] ? await heldKeyNotice(queue, nameIn(params, 'key')) : []),
+      ...(await errorNotice(queue, { queue: queue.name }, params)),
       { kind: 'stats', stats },
+      ...(selected === 'waiting' && matching.size === 0 && counts.dead > 0 ? await heldKeysBlocks(queue) : []),
       ...aroundList(
         await queueHistory(queue, atMs, params),
-        await jobsTable(queue, { state: selected, count: counts[selected], atMs }, params),
+        await jobsTable(queue, { state: selected, atMs, matching: matching.get(selected) }, params),
         params,
       ),
-      await workersTable(queue),
+      ...(await triggerBlocks(shared, 'queue', queue.name)),
+      await workersTable(shared, queue, atMs),
     ],
   };
 }
 
-/** The messages that SQL or a transaction has sent to a queue or workflow, and that its workers have rejected. */
+/** Counts the jobs that match the filter, in each state to which it applies. `first` gets the most time. */
+async function countFiltered(
+  queue: Queue,
+  counts: QueueCounts,
+  first: QueueJobState,
+  params: Params,
+): Promise<Map<QueueJobState, Matching>> {
+  // There are usually far more completed jobs than others.
+  const states = [...new Set([first, 'dead', 'delayed', 'running', 'waiting', 'cancelled', 'completed'] as const)];
+  const { error: errorGroup, ...others } = conditionsIn(filtersOf('dead'), params);
+  if (errorGroup !== undefined && Object.keys(others).length === 0) {
+    const found = await queue.counts({ errorGroup, limit: ERROR_COUNT_MAX });
+    const matchingIn = (state: QueueJobState): Matching => ({
+      count: found[state],
+      isCapped: found.capped?.includes(state) === true,
+    });
+    return new Map(states.map((state) => [state, matchingIn(state)]));
+  }
+  const deadline = performance.now() + SEARCH_MS_MAX;
+  const matching = new Map<QueueJobState, Matching>();
+  for (const state of states) {
+    if (Object.keys(conditionsIn(filtersOf(state), params)).length === 0) continue;
+    const msMax = deadline - performance.now();
+    matching.set(state, counts[state] === 0 ? NO_JOBS : await countMatches(queue, state, params, msMax));
+  }
+  return matching;
+}
+
+/** The messages that SQL, a transaction or a trigger has sent to a queue or workflow, and that its workers have rejected. */
 async function intakeView(shared: Shared, params: Params): Promise<View> {
   const queue = queueOf(shared, params);
   const atMs = await serverTime(shared);
@@ -165,12 +212,12 @@ async function intakeView(shared: Shared, params: Params): Promise<View> {
     { label: 'Rejected', value: countOf(counts, 'dead', QUEUE_COUNT_MAX) },
   ];
   return {
-    title: `Messages from SQL and transactions: ${queue.name.replace(/^(quorate\/)?[^/]*\//, '')}`,
-    blocks: [{ kind: 'stats', stats }, await jobsTable(queue, { state: 'dead', count: counts.dead, atMs }, params)],
+    title: `${queue.name.startsWith('quorate/actions/') ? 'Actions of triggers' : 'Messages from SQL and transactions'}: ${queue.name.replace(/^(quorate\/)?[^/]*\//, '')}`,
+    blocks: [{ kind: 'stats', stats }, await jobsTable(queue, { state: 'dead', atMs }, params)],
   };
 }
 
-async function workersTable(queue: Queue): Promise<Table> {
+async function workersTable(shared: Shared, queue: Queue, nowMs: number): Promise<Table> {
   const rows = (await queue.workers()).map(({ host, pid, running, concurrentMax, startedAt, seenAt }, index) => ({
     id: String(index),
     cells: [
@@ -179,7 +226,7 @@ async function workersTable(queue: Queue): Promise<Table> {
       count(running),
       count(concurrentMax),
       time(startedAt),
-      time(seenAt),
+      lastReport(shared, seenAt, nowMs),
     ],
   }));
   const columns = ['Host', 'Process', 'Running', 'Concurrency', 'Started', 'Last report'];

@@ -62,25 +62,34 @@ export async function eventsTable(stream: Stream, title: string, here: Params, p
   };
 }
 
-/** @param original The stream from which a dead letter has come. */
-export async function eventBlocks(stream: Stream, params: Params, original: string): Promise<Block[]> {
+export async function eventIn(stream: Stream, params: Params): Promise<StreamEvent> {
   const position = integerIn(params, 'event', 1);
   const [event] = (await stream.browse({ from: position, limit: 1 })).events;
   if (event?.position !== position)
     throw notFound(`There is no event at position ${position}. Retention may have deleted it.`);
-  const { failure, version } = event;
+  return event;
+}
+
+/**
+ * @param original The stream of the event, or the one from which a dead letter has come.
+ * @param outcomes Shown before the body.
+ */
+export function eventBlocks(event: StreamEvent, original: string, outcomes: readonly Block[] = []): Block[] {
+  const { failure, version, key } = event;
   const source = failure && link(String(failure.position), { stream: original, event: String(failure.position) });
   const facts = [
-    ['Key', event.key],
+    ['Key', link(key, { stream: original, key })],
     ['Id', event.id],
     ['Time', time(event.time)],
-    ['Partition', String(event.partition)],
-    ...(version === undefined ? [] : [['Version', count(version)] as const]),
+    // The stream of dead letters has partitions of its own.
+    ...(failure === undefined ? [['Partition', String(event.partition)] as const] : []),
+    ...(version === 0 ? [] : [['Version', count(version)] as const]),
     ...(source === undefined ? [] : [['Original position', source] as const]),
   ] as const;
   return [
     { kind: 'facts', facts },
     ...errorBlock('Error', failure?.error, failure?.errorDetails),
+    ...outcomes,
     ...jsonBlock('Body', event.body),
   ];
 }

@@ -3,11 +3,13 @@
 import type { StreamBlockedPartition, StreamGroupStatus, StreamPartitionStatus } from '@quorate/engines';
 import type { Shared } from '../../section.ts';
 import type { Action, Badge, Params, Table, View } from '../../views.ts';
+import { buttonOf, type Wording } from '../bulk.ts';
 import { errorGroupTitle } from '../history/error-groups.ts';
+import { processesOf } from '../instances.ts';
 import { pageBy } from '../paging.ts';
 import { serverTime } from '../server-time.ts';
-import { badge, count, duration, errorBlock, errorExcerpt, jsonExcerpt, link, time } from '../values.ts';
-import { eventBlocks, eventsTable } from './events.ts';
+import { badge, count, duration, errorBlock, errorExcerpt, jsonExcerpt, link, notice, time } from '../values.ts';
+import { eventBlocks, eventIn, eventsTable } from './events.ts';
 import { streamHistory } from './history.ts';
 import { type SelectedGroup, TITLE } from './selection.ts';
 
@@ -21,16 +23,45 @@ const STATES: Readonly<Record<StreamPartitionStatus['state'], Badge>> = {
   behind: badge('Missed events', 'bad'),
 };
 
+const RETRY: Wording = {
+  name: 'redrive',
+  label: 'Retry now',
+  listLabel: 'Retry all',
+  question: (events) => `Try ${events} again?`,
+};
+
 /** The last error of a group stays stored after its event has been handled or skipped. */
 export const isFailing = ({ stopped, partitions }: StreamGroupStatus): boolean =>
   stopped > 0 || partitions.some(({ failures }) => failures > 0);
 
+/** A retry resets the failures of a partition. Its error keeps its details until the event is handled or skipped. */
+const isResolved = (group: StreamGroupStatus): boolean =>
+  !isFailing(group) && group.partitions.every(({ lag, errorDetails }) => lag === 0 || errorDetails === undefined);
+
+const ownerBadge = ({ role, kind, name }: NonNullable<StreamGroupStatus['owner']>): Badge => ({
+  ...badge(`${role === 'trigger' ? 'Trigger' : 'Waits'} of ${kind} ${name}`, 'neutral'),
+  to: { section: `${kind}s`, [kind]: name },
+});
+
 export const groupBadges = ({ paused, owner }: StreamGroupStatus): Badge[] => [
-  ...(owner
-    ? [badge(`${owner.role === 'trigger' ? 'Trigger' : 'Waits'} of ${owner.kind} ${owner.name}`, 'neutral')]
-    : []),
+  ...(owner ? [ownerBadge(owner)] : []),
   ...(paused ? [badge('Paused', 'warning')] : []),
 ];
+
+/** The view of a group that is not stored. Its consumers may have reported why. */
+export async function missingGroupView(shared: Shared, stream: string, group: string): Promise<View> {
+  const tasks = (await processesOf(shared)).flatMap((process) => process.tasks);
+  const { failure } =
+    tasks.find((task) => task.kind === 'consumer' && task.name === stream && task.part === group) ?? {};
+  return {
+    title: group,
+    trail: [link(TITLE, {}), link(stream, { stream })],
+    blocks: [
+      notice('This group does not exist. It is created when its first consumer starts.', 'warning'),
+      ...errorBlock('Why its consumer cannot start', failure?.error),
+    ],
+  };
+}
 
 export async function groupView(shared: Shared, { stream, group }: SelectedGroup, params: Params): Promise<View> {
   const here = { stream: stream.name, group: group.name };
@@ -61,7 +92,7 @@ export async function groupView(shared: Shared, { stream, group }: SelectedGroup
     blocks: [
       { kind: 'stats', stats },
       ...(blocked.length === 0 ? [] : [blockedTable(blocked, here, params)]),
-      ...errorBlock('Last error', group.error, group.errorDetails, !isFailing(group)),
+      ...errorBlock('Last error', group.error, group.errorDetails, isResolved(group)),
       await streamHistory(shared, stream, params),
       partitionsTable(group, params),
     ],
@@ -84,7 +115,7 @@ function blockedTable(blocked: readonly StreamBlockedPartition[], here: Params, 
             ? `Partition ${each.partition}`
             : link(position, { stream: here['stream']!, event: position }),
           STATES[each.state],
-          event?.key ?? null,
+          event === undefined ? null : link(event.key, { stream: here['stream']!, key: event.key }),
           jsonExcerpt(event?.body),
           count(each.failures, 'bad'),
           errorExcerpt(each.error),
@@ -93,7 +124,7 @@ function blockedTable(blocked: readonly StreamBlockedPartition[], here: Params, 
       };
     }),
     empty: { title: 'Nothing is blocked' },
-    actions: blocked.length > 1 ? [{ label: 'Retry all', name: 'redrive', params: here }] : [],
+    actions: blocked.length > 1 ? [buttonOf(RETRY, 'list', 'all blocking events', here)] : [],
     ...footer,
   };
 }
@@ -105,7 +136,7 @@ function blockedActions({ state, partition, event, error }: StreamBlockedPartiti
   }
   if (event === undefined) return [];
   const params = { ...here, position: String(event.position) };
-  const retry = { label: 'Retry now', name: 'redrive', params };
+  const retry = buttonOf(RETRY, 'one', `the event at position ${event.position}`, params);
   const facts = [
     ['Position', count(event.position)],
     ['Key', event.key],
@@ -150,16 +181,19 @@ export async function deadLettersView(shared: Shared, { stream, group }: Selecte
   const trail = [link(TITLE, {}), link(stream.name, { stream: stream.name }), link(group.name, ofGroup)];
   const letters = stream.deadLetters(group.name);
   if (params['event'] !== undefined) {
-    const blocks = await eventBlocks(letters, params, stream.name);
+    const blocks = eventBlocks(await eventIn(letters, params), stream.name);
     return { title: params['event'], trail: [...trail, link('Dead letters', here)], blocks };
   }
+  // An error may have stopped a partition instead of making a dead letter.
+  const blocked = isFailing(group) ? await stream.blocked(group.name) : [];
+  const blocking = blocked.length === 0 ? [] : [blockedTable(blocked, ofGroup, params)];
   const status = await letters.status();
   if (status === undefined || status.events === 0) {
     const empty = { title: 'No dead letters', hint: 'An event appears here when the group has skipped it.' };
     return {
       title: 'Dead letters',
       trail,
-      blocks: [{ kind: 'table', title: 'Dead letters', columns: [], rows: [], empty }],
+      blocks: [...blocking, { kind: 'table', title: 'Dead letters', columns: [], rows: [], empty }],
     };
   }
   const remove: Action = {
@@ -179,5 +213,8 @@ export async function deadLettersView(shared: Shared, { stream, group }: Selecte
   }
   // A group that handles the dead letters would be deleted with them.
   const actions = status.groups.length === 0 ? [remove] : [];
-  return { title: 'Dead letters', trail, actions, blocks: [await eventsTable(letters, 'Dead letters', here, params)] };
+  const table = await eventsTable(letters, 'Dead letters', here, params);
+  // Beside a filter, the action would seem to apply only to its matches.
+  const isWhole = (params['key'] ?? params['from']) === undefined;
+  return { title: 'Dead letters', trail, blocks: [...blocking, { ...table, actions: isWhole ? actions : [] }] };
 }

@@ -2,12 +2,13 @@ import type { Section, Shared } from '../../section.ts';
 import type { Params, Row, Table, View } from '../../views.ts';
 import { pageBy, pageOf } from '../paging.ts';
 import { count, duration, errorExcerpt, group, link } from '../values.ts';
-import { ACTIONS, PREVIEWS } from './actions.ts';
-import { eventBlocks, eventsTable } from './events.ts';
+import { ACTIONS } from './actions.ts';
+import { eventBlocks, eventIn, eventsTable } from './events.ts';
 import { findInStreams, STREAM_SEARCHES } from './find.ts';
-import { deadLettersView, groupBadges, groupView, isFailing } from './group.ts';
+import { deadLettersView, groupBadges, groupView, isFailing, missingGroupView } from './group.ts';
 import { streamHistory } from './history.ts';
-import { groupIn, type SelectedStream, streamIn, TITLE } from './selection.ts';
+import { outcomesTable } from './outcomes.ts';
+import { type SelectedStream, streamIn, streamNames, TITLE } from './selection.ts';
 
 export const streamsSection: Section = {
   id: 'streams',
@@ -16,18 +17,17 @@ export const streamsSection: Section = {
   async view(shared, params) {
     if (params['stream'] === undefined) return { title: TITLE, blocks: [await streamsTable(shared, params)] };
     if (params['group'] === undefined) return streamView(shared, await streamIn(shared, params), params);
-    const selected = await groupIn(shared, params);
+    const stream = shared.stream(params['stream']);
+    const status = await stream.status();
+    const group = status?.groups.find(({ name }) => name === params['group']);
+    if (status === undefined || group === undefined) return missingGroupView(shared, stream.name, params['group']);
+    const selected = { stream, status, group };
     return params['show'] === 'dead' ? deadLettersView(shared, selected, params) : groupView(shared, selected, params);
   },
-  previews: PREVIEWS,
   actions: ACTIONS,
   searches: STREAM_SEARCHES,
   find: async (shared, term) => findInStreams(shared, await streamNames(shared), term),
 };
-
-/** The dead letters of a group are a stream too, which is shown with that group. */
-const streamNames = async ({ admin }: Shared): Promise<string[]> =>
-  (await admin.streamNames()).filter((name) => !name.includes('/dead/'));
 
 async function streamsTable(shared: Shared, params: Params): Promise<Table> {
   const { items, footer } = pageOf(await streamNames(shared), params, (name) => [name]);
@@ -58,7 +58,9 @@ async function streamView(shared: Shared, { stream, status }: SelectedStream, pa
   const here = { stream: name };
   if (params['event'] !== undefined) {
     const trail = [link(TITLE, {}), link(name, here)];
-    return { title: params['event'], trail, blocks: await eventBlocks(stream, params, name) };
+    const event = await eventIn(stream, params);
+    const outcomes = await outcomesTable(shared, { stream, status }, event, params);
+    return { title: params['event'], trail, blocks: eventBlocks(event, name, [outcomes]) };
   }
   const { items, footer } = pageBy('groups', groups, params);
   const rows: Row[] = [];

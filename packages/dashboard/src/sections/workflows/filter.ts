@@ -1,10 +1,14 @@
-/** The conditions that select runs, as parameters of a view or an action. */
+/** The conditions that select runs. The list, its tiles and its actions all apply them from here. */
 
-import type { WorkflowRunFilter } from '@quorate/engines';
+import type { WorkflowFindOptions, WorkflowRunFilter, WorkflowRunSummary, WorkflowRuns } from '@quorate/engines';
+import { toJsonText } from '@quorate/engines/internal';
 import { definedOnly } from '@quorate/patterns/base';
-import type { Fact, Field, Params } from '../../views.ts';
-import { FINISH_FILTERS, finishFilterIn } from '../finish-filter.ts';
-import { nameIn, timeIn } from '../inputs.ts';
+import type { Field, Params } from '../../views.ts';
+import { FINISH_FILTERS, finishFilterIn, timeRangeIn } from '../filters.ts';
+import { nameIn } from '../inputs.ts';
+import { matches, SEARCH_MS_MAX } from '../paging.ts';
+
+export const SEARCH_BATCH = 200;
 
 export const FILTERS: readonly Field[] = [
   { name: 'id', label: 'Id starts with' },
@@ -15,22 +19,44 @@ export const FILTERS: readonly Field[] = [
   ...FINISH_FILTERS,
 ];
 
-/** Returns only the parameters that are conditions. */
-export const conditionsIn = (params: Params): Params =>
-  Object.fromEntries(FILTERS.flatMap(({ name }) => (params[name] ? [[name, params[name]]] : [])));
-
-export const conditionFacts = (params: Params): Fact[] =>
-  FILTERS.flatMap(({ name, label }): Fact[] => (params[name] ? [[label, params[name]]] : []));
-
+/** Returns the conditions that `find()` applies, which are all but the search. */
 export function filterIn(params: Params): Omit<WorkflowRunFilter, 'state'> {
-  const optional = <T>(parse: (params: Params, name: string) => T, name: string): T | undefined =>
-    params[name] ? parse(params, name) : undefined;
+  const optional = (name: string): string | undefined => (params[name] ? nameIn(params, name) : undefined);
+  const [since, until] = timeRangeIn(params, 'since', 'until');
   return definedOnly({
     ...finishFilterIn(params),
-    idPrefix: optional(nameIn, 'id'),
-    tag: optional(nameIn, 'tag'),
-    key: optional(nameIn, 'key'),
-    since: optional(timeIn, 'since'),
-    until: optional(timeIn, 'until'),
+    idPrefix: optional('id'),
+    tag: optional('tag'),
+    key: optional('key'),
+    errorGroup: params['error'] || undefined,
+    since,
+    until,
   });
+}
+
+export const matchesSearch = (params: Params, { id, input, error, retrying }: WorkflowRunSummary): boolean =>
+  params['search'] === undefined || matches(params, [id, error ?? retrying?.message, toJsonText(input)]);
+
+/** Reads runs until the time is up or `enough` match the search. `next` continues from there. */
+export async function searchRuns(
+  workflow: WorkflowRuns,
+  options: WorkflowFindOptions,
+  params: Params,
+  enough: number,
+): Promise<{
+  readonly runs: readonly WorkflowRunSummary[];
+  readonly searched: number;
+  readonly next: string | undefined;
+}> {
+  const deadline = performance.now() + SEARCH_MS_MAX;
+  const runs: WorkflowRunSummary[] = [];
+  let searched = 0;
+  let next = options.cursor;
+  do {
+    const page = await workflow.find({ ...options, cursor: next, limit: SEARCH_BATCH });
+    searched += page.runs.length;
+    runs.push(...page.runs.filter((run) => matchesSearch(params, run)));
+    next = page.next;
+  } while (next !== undefined && runs.length < enough && performance.now() < deadline);
+  return { runs, searched, next };
 }

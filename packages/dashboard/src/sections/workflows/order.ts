@@ -1,7 +1,7 @@
 /** The orders of a list of runs. */
 import type { WorkflowFindOptions, WorkflowRunState } from '@quorate/engines';
 import type { Params } from '../../views.ts';
-import { hasFinishFilter } from '../finish-filter.ts';
+import { hasFinishFilter } from '../filters.ts';
 import { isActive } from './states.ts';
 
 interface Sort extends Pick<WorkflowFindOptions, 'orderBy' | 'reverse'> {

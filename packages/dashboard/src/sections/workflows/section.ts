@@ -1,20 +1,23 @@
 import type { WorkflowRunState, WorkflowRunSummary, WorkflowRuns } from '@quorate/engines';
 import { queueOfWorkflow } from '@quorate/engines/internal';
 import type { Match, Matches, Section, Shared } from '../../section.ts';
-import type { Params, Stat, Table, Value, View } from '../../views.ts';
+import type { Count, Params, Stat, Table, View } from '../../views.ts';
+import { conditionsIn } from '../filters.ts';
 import { aroundList, periodIn } from '../history/block.ts';
+import { errorNotice } from '../history/error-groups.ts';
 import { lastHourCell, lastHourOf, withActive } from '../history/last-hour.ts';
-import { oneOf } from '../inputs.ts';
 import { pageOf } from '../paging.ts';
 import { abandonedNotice, isUnused } from '../queues/presence.ts';
 import { findInEach, findNames, MATCHES_MAX, merged } from '../search.ts';
 import { serverTime } from '../server-time.ts';
+import { triggerBlocks } from '../streams/triggers.ts';
 import { unknownNameView } from '../unknown-name.ts';
 import { badge, capped, errorExcerpt, jsonExcerpt, link, notice } from '../values.ts';
-import { ACTIONS, PREVIEWS, workflowOf } from './actions.ts';
-import { conditionsIn, filterIn } from './filter.ts';
+import { ACTIONS } from './actions.ts';
+import { FILTERS, filterIn, searchRuns } from './filter.ts';
 import { workflowHistory } from './history.ts';
 import { runView } from './run.ts';
+import { stateIn, workflowOf } from './runs.ts';
 import { LISTED_VALUE_MAX_BYTES, runsTable } from './runs-table.ts';
 import { badgeOf, COUNT_MAX, STATE_NAMES, STATES, TITLE } from './states.ts';
 
@@ -32,7 +35,6 @@ export const workflowsSection: Section = {
     if (params['workflow'] === undefined) return listView(shared, params);
     return params['run'] === undefined ? workflowView(shared, params) : runView(shared, params);
   },
-  previews: PREVIEWS,
   actions: ACTIONS,
   searches: {
     covered: 'The start of the id of a run, its whole key or tag, or part of the name of a workflow',
@@ -81,7 +83,7 @@ async function findRuns(workflow: WorkflowRuns, term: string): Promise<Matches> 
   return merged(...found);
 }
 
-const countOf = (count: number, state: WorkflowRunState, max: number): Value =>
+const countOf = (count: number, state: WorkflowRunState, max: number): Count =>
   capped(count, max, state === 'stuck' || state === 'failed' ? 'bad' : undefined);
 
 async function listView(shared: Shared, params: Params): Promise<View> {
@@ -107,32 +109,52 @@ async function listView(shared: Shared, params: Params): Promise<View> {
   return { title: TITLE, blocks: [table] };
 }
 
+interface Counts {
+  readonly counts: Readonly<Record<WorkflowRunState, number>>;
+  /** A count above this has stopped early. */
+  readonly max: number;
+  /** Set if a search has not read all runs, so that each count may be higher. */
+  readonly isPartial: boolean;
+}
+
+async function countRuns(workflow: WorkflowRuns, params: Params): Promise<Counts> {
+  if (params['search'] !== undefined) {
+    const { runs, next } = await searchRuns(workflow, filterIn(params), params, FILTERED_COUNT_MAX);
+    const byState = Object.groupBy(runs, ({ state }) => state);
+    const counts = Object.fromEntries(STATE_NAMES.map((state) => [state, byState[state]?.length ?? 0]));
+    return { counts: counts as Counts['counts'], max: runs.length, isPartial: next !== undefined };
+  }
+  const conditions = conditionsIn(FILTERS, params);
+  const filteredMax = 'id' in conditions ? PREFIX_COUNT_MAX : FILTERED_COUNT_MAX;
+  const max = Object.keys(conditions).length === 0 ? COUNT_MAX : filteredMax;
+  return { counts: await workflow.counts({ ...filterIn(params), limit: max + 1 }), max, isPartial: false };
+}
+
 async function workflowView(shared: Shared, params: Params): Promise<View> {
   const workflow = workflowOf(shared, params);
   const queue = shared.queue(queueOfWorkflow(workflow.name));
   if (await isUnused(queue, workflow)) {
     const [parts, known] = ['runs, workers, schedules or statistics', await workflowNames(shared)];
-    return unknownNameView({ section: TITLE, noun: 'workflow', name: workflow.name, parts, known });
+    const view = unknownNameView({ section: TITLE, noun: 'workflow', name: workflow.name, parts, known });
+    return { ...view, blocks: [...view.blocks, ...(await triggerBlocks(shared, 'workflow', workflow.name))] };
   }
-  const selected = params['state'] === undefined ? undefined : oneOf(params, 'state', STATE_NAMES);
-  const conditions = conditionsIn(params);
-  const filteredMax = 'id' in conditions ? PREFIX_COUNT_MAX : FILTERED_COUNT_MAX;
-  const max = Object.keys(conditions).length === 0 ? COUNT_MAX : filteredMax;
+  const selected = stateIn(params);
   const atMs = await serverTime(shared);
-  const counts = await workflow.counts({ ...filterIn(params), limit: max + 1 });
-  const to = { workflow: workflow.name, ...conditions, ...periodIn(params) };
+  const { counts, max, isPartial } = await countRuns(workflow, params);
+  const to = { workflow: workflow.name, ...conditionsIn(FILTERS, params), ...periodIn(params) };
   const total = STATE_NAMES.reduce((sum, state) => sum + Math.min(counts[state], max), 0);
-  const isCapped = STATE_NAMES.some((state) => counts[state] > max);
+  const isCapped = isPartial || STATE_NAMES.some((state) => counts[state] > max);
+  const found = STATE_NAMES.filter((state) => counts[state] > 0);
   const stats: Stat[] = [
     {
       label: 'All',
       value: { kind: 'count', count: total, isCapped },
       to,
-      isSelected: selected === undefined && !('error' in params),
+      isSelected: selected === undefined,
     },
     ...STATE_NAMES.map((state) => ({
       label: STATES[state].text,
-      value: countOf(counts[state], state, max),
+      value: { ...countOf(counts[state], state, max), ...(isPartial && { isCapped: true }) },
       to: { ...to, state },
       isSelected: state === selected,
     })),
@@ -147,12 +169,14 @@ async function workflowView(shared: Shared, params: Params): Promise<View> {
     blocks: [
       ...(counts.running > 0 ? await abandonedNotice(shared, queue, 'the running runs') : []),
       ...(lacksWorker ? [notice('No worker of this workflow has reported. Start one with work().', 'warning')] : []),
+      ...(await errorNotice(workflow, { workflow: workflow.name }, params)),
       { kind: 'stats', stats },
       ...aroundList(
         await workflowHistory(workflow, atMs, params),
-        await runsTable(workflow, selected, atMs, params),
+        await runsTable(workflow, { state: selected, found, atMs }, params),
         params,
       ),
+      ...(await triggerBlocks(shared, 'workflow', workflow.name)),
     ],
   };
 }

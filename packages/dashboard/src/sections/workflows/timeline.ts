@@ -2,6 +2,7 @@
 import type { WorkflowRunInfo, WorkflowStepInfo } from '@quorate/engines';
 import type { Badge, Params, Row, Table, Tone, Value } from '../../views.ts';
 import { matches, pageBy } from '../paging.ts';
+import { eventLink, keyLink } from '../streams/selection.ts';
 import { badge, duration, errorExcerpt, group, jsonExcerpt, link, time } from '../values.ts';
 
 const ROWS = 50;
@@ -54,9 +55,11 @@ function rowsOf(step: WorkflowStepInfo, position: number, endMs: number, span: S
   const shown = isSuperseded ? badge('Superseded', 'neutral') : STEP_STATES[state];
   const outcome = state === 'failed' ? errorExcerpt(failures.at(-1)?.error.message) : jsonExcerpt(step.result);
   const isIdle = type === 'sleep' || type === 'receive' || type === 'waitFor';
+  const received =
+    event?.position === undefined ? [] : [eventLink(event.stream, event.position, `event ${event.position}`)];
   const cells = [
     child === undefined ? name : link(name, { workflow: child.workflow, run: child.id }),
-    event === undefined ? type : `${type} key ${event.key} of stream ${event.stream}`,
+    event === undefined ? type : group(type, keyLink(event.stream, event.key), ...received),
     shown,
     span(startedAt, endMs, isIdle && state === 'done' ? 'neutral' : shown.tone),
     duration(endMs - Number(startedAt)),

@@ -178,6 +178,7 @@ export function storedOf(
     startedAtMs: job.started,
     finishedAtMs: isFinished(state) ? dueAtMs : undefined,
     ...(state === 'dead' && job.turn === 'slot' && { holdsKey: true }),
+    ...(state === 'running' && job.cancelling && { isCancelling: true }),
     ...(job.terms !== undefined && { index: indexEntryOf(job) }),
   };
 }

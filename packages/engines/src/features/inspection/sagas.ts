@@ -5,7 +5,7 @@ import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
 import { checkAbove, checkInteger } from '../../runtime/validation/arguments.ts';
-import { type BegunEntry, describeJournals, readJournal } from '../saga/journal.ts';
+import { type BegunEntry, decode, describeJournals, readJournal } from '../saga/journal.ts';
 import { errorAt } from '../saga/saga-errors.ts';
 import { SagaKeys } from '../saga/saga-keys.ts';
 import { CRASHED, STEP_STALL_MS, unfinishedAttempts } from '../saga/saga-reporter.ts';
@@ -156,6 +156,24 @@ export async function inspectSaga(
   const [begun] = journal;
   if (begun?.kind !== 'begun') return undefined;
   return { name, id, ...progressOf(journal, env.clock.wall()), input: begun.input, events: journal.flatMap(eventsOf) };
+}
+
+/** How a saga has ended. */
+export interface SagaEnding {
+  readonly kind: 'completed' | 'compensated';
+  readonly why?: string;
+  readonly errorDetails?: ErrorDetails;
+  readonly results?: readonly (readonly [step: string, result?: unknown])[];
+}
+
+/** Returns undefined if the saga has not ended, or if its result is no longer kept. */
+export async function readSagaEnding(
+  { env, backend, values }: Context<unknown>,
+  name: string,
+  id: string,
+): Promise<SagaEnding | undefined> {
+  const stored = await withTimeouts(env, backend.records).get(new SagaKeys(name).ended(id));
+  return stored && decode<SagaEnding>(values, stored.value, 'inspect');
 }
 
 function eventsOf(entry: Entry, index: number, entries: readonly Entry[]): SagaEvent[] {

@@ -153,6 +153,8 @@ export interface QueueJobInfo<D = unknown, R = unknown> {
    * True for a dead letter that blocks later jobs with its ordered key, or later debounced jobs with its dedupe key.
    */
   readonly holdsKey?: true;
+  /** True for a running job after `cancel()`. It still completes if its handler returns. */
+  readonly isCancelling?: true;
   /** The `dedupeKey` of a debounced job that has no `key`. */
   readonly dedupeKey?: string;
   /**
@@ -186,6 +188,7 @@ export function infoOf<D, R>(values: Values, job: StoredQueueJob): QueueJobInfo<
     log: log.map(({ attempt, at, message }) => ({ attempt, at: new Date(at), message })),
     ...(worker !== undefined && { worker }),
     ...(job.holdsKey === true && { holdsKey: true }),
+    ...(job.isCancelling === true && { isCancelling: true }),
     ...(job.key !== visibleKeyOf(job) && dedupeKey !== undefined && { dedupeKey }),
     ...(job.isAbridged === true && { isAbridged: true }),
   };

@@ -42,13 +42,15 @@ export function MembersView({ status, isStale, rates, activity, mayWrite: isUnlo
   return (
     <>
       <section class="card state" aria-label="Cluster status" aria-live="polite">
-        <p class={`verdict ${leader === undefined || failures.length > 0 ? 'broken' : 'kept'}`}>
+        <p
+          class={`verdict ${leader === undefined || isUnreachable(leader) || failures.length > 0 ? 'broken' : 'kept'}`}
+        >
           <strong>
             {leader === undefined
               ? isStale
                 ? 'The cluster had no leader.'
                 : 'The cluster has no leader.'
-              : `${nameOf(leader)} ${isStale ? 'was' : 'is'} the leader in term ${status.term}.`}
+              : describeLeader(leader, status, isStale)}
             {failures.length > 0 && (isStale ? ' Some requests failed.' : ' Some requests fail.')}
           </strong>
         </p>
@@ -91,6 +93,12 @@ export function MembersView({ status, isStale, rates, activity, mayWrite: isUnlo
     </>
   );
 }
+
+/** The other members name a leader that has failed until they notice. */
+const describeLeader = (leader: Member, { term }: ClusterStatus, isStale: boolean): string =>
+  isUnreachable(leader)
+    ? `${nameOf(leader)} was the leader in term ${term}, and is unreachable.`
+    : `${nameOf(leader)} ${isStale ? 'was' : 'is'} the leader in term ${term}.`;
 
 /** Describes the leader changes, as counted by the member that has seen the most. */
 function describeLeaderChanges({ members }: ClusterStatus): string {

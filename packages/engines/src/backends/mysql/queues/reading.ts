@@ -31,7 +31,7 @@ const exceeds = (valueMaxBytes: number | undefined): string =>
 
 const stored = (
   isAbridged: string,
-): string => `id, options, job_key, attempt, crashes, stage, turn, priority, progress, error,
+): string => `id, options, job_key, attempt, crashes, stage, turn, priority, progress, error, cancelling + 0 as is_cancelling,
 if(${isAbridged}, 'null', data) as data, if(${isAbridged}, null, result) as result, ${isAbridged} as is_abridged,
 due_at <= ${NOW} as is_due, added_at div 1000 as added_ms, last_start div 1000 as started_ms, due_at div 1000 as due_ms,
 terms, phase, if(terms is null, null, ${INDEX_POSITION}) as index_position`;
@@ -70,6 +70,7 @@ function storedOf(row: Row): StoredQueueJob {
     error: row['error'] === null ? undefined : JSON.parse(String(row['error'])),
     ...(Number(row['is_abridged']) === 1 && { isAbridged: true }),
     ...(state === 'dead' && row['turn'] !== null && { holdsKey: true }),
+    ...(state === 'running' && Number(row['is_cancelling']) === 1 && { isCancelling: true }),
     ...(row['terms'] !== null && {
       index: entryOf(String(row['terms']), String(row['phase']) as JobPhase, String(row['index_position'])),
     }),

@@ -199,9 +199,14 @@ export class PostgresLeases implements LeaseStore {
   async held(prefix: string): Promise<readonly HeldLease[]> {
     const [hasPrefix, bounds] = prefixCondition('name', prefix);
     const rows = await this.#query(`${this.#sql.held} and ${hasPrefix} order by name`, bounds);
+    const queues =
+      rows.length === 0 ? [] : await this.#query(`${this.#sql.waiters} and ${hasPrefix} group by name`, bounds);
+    // A caller that polls is not in the wait queue, so an empty queue does not mean that nobody waits.
+    const waiters = new Map(queues.map((row) => [row['name'], Number(row['count'])]));
     return rows.map((row) => ({
       name: row['name'] as string,
       token: BigInt(row['token'] as string),
+      ...(waiters.has(row['name']) && { waiting: waiters.get(row['name']) }),
       since: Math.floor(Number(row['since'])),
       leftMs: Number(row['left_ms']),
     }));

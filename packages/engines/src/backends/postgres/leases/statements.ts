@@ -64,11 +64,14 @@ from ${lease} where ${isNamed} and name not in (select name from taken)`;
 export const acquireStatement = (tables: Tables, more?: string): string => acquiring(tables, ONE, more);
 
 export type LeaseStatements = Readonly<
-  Record<'acquire' | 'acquireEach' | 'acquireKnown' | 'renew' | 'release' | 'held' | 'guard' | 'removeUnused', string>
+  Record<
+    'acquire' | 'acquireEach' | 'acquireKnown' | 'renew' | 'release' | 'held' | 'waiters' | 'guard' | 'removeUnused',
+    string
+  >
 >;
 
 export function leaseStatements(tables: Tables): LeaseStatements {
-  const { lease, asyncCommit } = tables;
+  const { lease, waiting, asyncCommit } = tables;
   const oldestToken = `(extract(epoch from ${TIME_AFTER('-$3')}) * 1e6)::bigint`;
   return {
     acquire: acquireStatement(tables),
@@ -85,6 +88,7 @@ returning ${asyncCommit} as done`,
     held: `select name, token::text as token, token / 1000.0 as since,
   extract(epoch from until - clock_timestamp())::float8 * 1000 as left_ms
 from ${lease} where owner is not null and until > clock_timestamp()`,
+    waiters: `select name, count(*)::text as count from ${waiting} where until > clock_timestamp()`,
     guard: `select 1 as held from ${lease} where name = $1 and token = $2::bigint and owner is not null for key share`,
     // It is one statement, so that a process that no longer finds a name does find the raised floor.
     removeUnused: `with looked as materialized (

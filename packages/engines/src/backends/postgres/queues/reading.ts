@@ -14,7 +14,7 @@ const exceeds = (valueMaxBytes: number | string | undefined): string =>
 /** The select list of a `StoredRow`. Its source must have the boolean columns `abridged` and `batched`. */
 const storedColumns = (
   tables: Tables,
-): string => `id, key, attempt + batched::int as attempt, crashes, priority, keeps_slot,
+): string => `id, key, attempt + batched::int as attempt, crashes, priority, keeps_slot, cancelling,
   options::text as options, progress::text as progress, error::text as error,
   abridged, case when abridged then 'null' else data::text end as data, case when not abridged then result::text end as result,
   case when batched then 'running' when state < 'waiting' then state when due_at > ${NOW} then 'delayed' else 'waiting' end as state,

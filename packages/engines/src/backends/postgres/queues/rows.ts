@@ -71,6 +71,7 @@ export interface StoredRow
   readonly due: number;
   readonly abridged: boolean;
   readonly keeps_slot: boolean;
+  readonly cancelling: boolean;
   readonly entry: readonly [terms: string, phase: JobPhase, position: string] | null;
   readonly cursor?: string;
 }
@@ -95,6 +96,7 @@ export const storedOf = (row: StoredRow): StoredQueueJob => ({
   error: row.error === null ? undefined : JSON.parse(row.error),
   ...(row.abridged && { isAbridged: true }),
   ...(row.keeps_slot && { holdsKey: true }),
+  ...(row.state === 'running' && row.cancelling && { isCancelling: true }),
   ...(row.entry !== null && { index: entryOf(...row.entry) }),
 });
 

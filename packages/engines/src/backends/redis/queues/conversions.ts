@@ -51,6 +51,7 @@ export const storedOf = ({ now, found = [] }: Found): StoredQueueJob[] =>
       error: job.error === undefined ? undefined : JSON.parse(job.error),
       ...(isAbridged && { isAbridged }),
       ...(state === 'dead' && job.turn === 'slot' && { holdsKey: true }),
+      ...(state === 'running' && job.cancelling && { isCancelling: true }),
       ...(job.terms !== undefined && { index: entryOf(job.terms, job.phase!, timeKey(job.added) + job.ref) }),
     };
   });

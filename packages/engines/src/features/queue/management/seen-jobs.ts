@@ -4,16 +4,17 @@
  */
 
 import { type JobCondition, meets } from '../../../ports/job-condition.ts';
-import type { StoredQueueJob } from '../../../ports/queue-store.ts';
+import type { QueueJobState, StoredQueueJob } from '../../../ports/queue-store.ts';
 import { withTimeout } from '../../../runtime/async/time.ts';
 import type { Context } from '../../../runtime/context.ts';
 import { REQUEST_TIMEOUT_MS } from '../../../runtime/intercept.ts';
+import { storedIdsOf } from '../../queue-jobs/job-ids.ts';
 import { queueStoreOf } from '../../queue-jobs/store.ts';
-import { checkErrorGroup } from '../../stats/error-groups.ts';
-import type { QueueListFilter } from '../options.ts';
-import { BulkChange, type BulkTarget, type JobFilter, PAGE_MAX } from './bulk.ts';
-import { finishRangeOf } from './finish-range.ts';
+import { infoOf, type QueueJobInfo } from '../job.ts';
+import type { QueueListFilter, QueueListOptions } from '../options.ts';
+import { BulkChange, type BulkTarget } from './bulk.ts';
 import { inKeyOrder } from './keyed-jobs.ts';
+import { listJobs } from './listing.ts';
 import { storeKeepMs } from './retention.ts';
 
 /**
@@ -32,60 +33,49 @@ export interface Seen {
 export const isSeen = (job: StoredQueueJob, { condition, ids }: Seen): boolean =>
   meets(job, condition) && (ids?.has(job.id) ?? true);
 
-function* pagesOf(ids: Iterable<string>): Generator<string[]> {
-  for (const left = [...ids]; left.length > 0;) yield left.splice(0, PAGE_MAX);
-}
-
 export type JobChange = 'cancel' | 'redrive' | 'delete';
 
-/**
- * Lists, cancels, redrives or deletes the jobs of one queue that an operator saw in the dashboard, as selected by
- * `seen`.
- */
+/** A job with the id under which it is stored, which differs from an id that the application has chosen. */
+export interface ListedJob extends QueueJobInfo {
+  readonly storedId: string;
+}
+
+/** Reads the jobs of one queue for an operator, and cancels, redrives or deletes those that the operator saw. */
 export class SeenJobs {
+  readonly #context: Context<unknown>;
   readonly #target: BulkTarget;
-  readonly #seen: Seen;
-  readonly #filter: JobFilter;
 
-  /**
-   * @param filter Limits the listing to a range of finish times, or to a group of errors. The store does not check it when it
-   * changes a job. A job that has finished again since the operator saw it is excluded by `seen.condition` instead.
-   */
-  constructor(context: Context<unknown>, queue: string, seen: Seen, filter: QueueListFilter = {}) {
-    this.#filter = { range: finishRangeOf(filter), errorGroup: checkErrorGroup(filter.errorGroup) };
+  constructor(context: Context<unknown>, queue: string) {
+    this.#context = context;
     this.#target = targetOf(context, queue);
-    this.#seen = seen;
   }
 
-  /** Yields the stored ids of the selected jobs, in pages. A page may be empty. */
-  async *ids(): AsyncGenerator<readonly string[], void> {
-    const { ids } = this.#seen;
-    if (ids !== undefined) yield* pagesOf(ids);
-    else for await (const jobs of this.#listed()) yield jobs.map(({ id }) => id);
-  }
-
-  async *#listed(): AsyncGenerator<Pick<StoredQueueJob, 'id' | 'key'>[], void> {
-    const { condition } = this.#seen;
-    for (const state of condition.states)
-      yield* new BulkChange(this.#target, {}).jobsIn(state, condition, this.#filter);
-  }
-
-  async #inKeyOrder(): Promise<string[]> {
+  /** Reads a job without its payload and its result. */
+  async get(id: string): Promise<ListedJob | undefined> {
     const { name, store, request } = this.#target;
-    const jobs = (this.#seen.ids === undefined ? await Array.fromAsync(this.#listed()) : []).flat().reverse();
-    for (const ids of pagesOf(this.#seen.ids ?? []))
-      for (const { id, key } of await request(() => store.get(name, ids, 0))) jobs.push({ id, key });
-    return inKeyOrder(this.#target, jobs);
+    const [job] = await request(() => store.get(name, storedIdsOf(name, id), 0));
+    return job && this.#listed(job);
   }
 
-  /** Changes the selected jobs page by page, and yields the number of jobs changed in each page. */
-  async *change(change: JobChange): AsyncGenerator<number, void> {
+  /** Like `Queue.list`. */
+  async list(
+    state: QueueJobState,
+    options: QueueListOptions & QueueListFilter,
+  ): Promise<{ readonly jobs: readonly ListedJob[]; readonly next: string | undefined }> {
+    const { jobs, next } = await listJobs(this.#target, state, options);
+    return { jobs: jobs.map((job) => this.#listed(job)), next };
+  }
+
+  /** Changes up to `PAGE_MAX` jobs, and returns their number. A redrive keeps the order of each key. */
+  async change(change: JobChange, { condition, ids = new Set() }: Seen): Promise<number> {
     const { name, store, request } = this.#target;
-    const { condition } = this.#seen;
-    const send = (ids: readonly string[]): Promise<number> =>
-      change === 'redrive' ? store.redrive(name, ids, condition) : store[change]!(name, ids, undefined, condition);
-    const pages = change === 'redrive' ? pagesOf(await this.#inKeyOrder()) : this.ids();
-    for await (const ids of pages) yield ids.length === 0 ? 0 : await request(() => send(ids));
+    if (change !== 'redrive') return request(() => store[change](name, [...ids], undefined, condition));
+    const ordered = await inKeyOrder(this.#target, await request(() => store.get(name, [...ids], 0)));
+    return ordered.length === 0 ? 0 : request(() => store.redrive(name, ordered, condition));
+  }
+
+  #listed(job: StoredQueueJob): ListedJob {
+    return { ...infoOf(this.#context.values, job), storedId: job.id };
   }
 }
 
@@ -105,7 +95,7 @@ export async function deleteJobsAddedUntil(
 }
 
 function targetOf(context: Context<unknown>, name: string): BulkTarget {
-  const { env, values, limiters } = context;
+  const { env, limiters, values } = context;
   const request: BulkTarget['request'] = (send) =>
     limiters.calls('queue').run(() => withTimeout(env, REQUEST_TIMEOUT_MS, `request for queue ${name}`, send));
   return { env, values, name, store: queueStoreOf(context), request };

@@ -140,12 +140,14 @@ export async function countRuns(store: RunStore, query: RunQuery, max: number | 
 async function* seenGroups(
   store: RunStore,
   left: string[],
-  { phase }: RunQuery,
+  { phase, isReversed }: RunQuery,
 ): AsyncGenerator<StoredQueueJob[], void> {
   while (left.length > 0) {
     const ids = left.splice(0, VISITS_AT_ONCE);
     const jobs = await store.jobs(ids);
     const found = ids.flatMap((id) => jobs.get(id) ?? []);
+    // The caller knows only the millisecond in which each run started. The index also orders runs within one.
+    found.sort((a, b) => ((a.index?.position ?? '') < (b.index?.position ?? '') === isReversed ? 1 : -1));
     yield found.filter((job) => store.isSeen(job) && job.index?.phase === (phase ?? job.index?.phase));
   }
 }
