@@ -142,6 +142,8 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
    */
   pin: 'none' | 'pinning' | 'pinned' = 'none';
   readonly #options: StoredOptions;
+  /** The latest progress and history that renewals have carried. */
+  #renewed: Pick<QueueClaim, 'progress' | 'options'> | undefined;
   #hasStarted = false;
   /** Set once `job.transaction()` has committed. */
   #isCommitted = false;
@@ -209,6 +211,17 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
     return { id: job.id, claimId, progress, options: history.unsaved, isPinned: pin === 'pinned' || undefined };
   }
 
+  /**
+   * The claim for the write that ends it. That repeats the last progress and history, because a renewal skips a job
+   * whose row is locked, and a failover can lose it.
+   */
+  get lastClaim(): QueueClaim {
+    const { claim } = this;
+    if (this.#renewed === undefined) return claim;
+    const { progress = this.#renewed.progress, options = this.#renewed.options } = claim;
+    return { ...claim, progress, options };
+  }
+
   /** Whether the attempt has unsaved progress or history that renewing its claim would store. */
   get hasReport(): boolean {
     return this.pin === 'none' && (this.progress ?? this.history.unsaved) !== undefined;
@@ -220,12 +233,13 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
    */
   confirm({ progress, options, isPinned }: QueueClaim): void {
     if (isPinned) return;
+    this.#renewed = { progress: progress ?? this.#renewed?.progress, options: options ?? this.#renewed?.options };
     if (this.progress === progress) this.progress = undefined;
     this.history.confirm(options);
   }
 
   settlement(outcome: QueueOutcome): QueueSettlement {
-    const settlement: QueueSettlement = Object.assign(this.claim, outcome);
+    const settlement: QueueSettlement = Object.assign(this.lastClaim, outcome);
     if (settlement.kind === 'complete') {
       const { keepMs, onCompleted } = this.config.settings;
       // With `keepMs: 0` the store may delete the job immediately. An `onCompleted` hook rules that out: if the store's

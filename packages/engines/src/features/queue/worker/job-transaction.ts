@@ -38,6 +38,7 @@ interface Attempt<Tx> {
   readonly id: string;
   readonly job: ClaimedQueueJob;
   readonly claim: QueueClaim;
+  readonly lastClaim: QueueClaim;
   readonly signal: AbortSignal;
   readonly since: Instant;
   readonly runMaxMs: number;
@@ -86,7 +87,7 @@ export async function completeWithin<Tx>(
   const output = resultSchema ? await validated(resultSchema, result, 'the result') : result;
   attempt.mayBeCompleted = true;
   try {
-    if (await store.completeWithin(tx, name, attempt.claim, attempt.resultText(output), idleMaxMs)) return;
+    if (await store.completeWithin(tx, name, attempt.lastClaim, attempt.resultText(output), idleMaxMs)) return;
   } catch (error) {
     if (error instanceof EngineError && error.reason === 'serialization-failure' && attempt.shared.pins !== 'handlers')
       attempt.shared.pins = idleMaxMs === undefined ? 'handlers' : 'transactions';
@@ -99,7 +100,7 @@ export function completeSynchronously<Tx>(attempt: Attempt<Tx>, tx: Tx, result: 
   const { context, name, resultSchema } = attempt.config;
   const output = resultSchema ? validateSynchronously(resultSchema, result, 'the result') : result;
   attempt.mayBeCompleted = true;
-  if (!syncStoresOf(context, tx).queues.complete(name, attempt.claim, attempt.resultText(output)))
+  if (!syncStoresOf(context, tx).queues.complete(name, attempt.lastClaim, attempt.resultText(output)))
     throw claimLost(attempt);
 }
 

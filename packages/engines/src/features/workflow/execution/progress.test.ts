@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { Coordinator } from '../../../coordinator.ts';
 import { simulated } from '../workflow.fixture.ts';
 
@@ -41,6 +41,39 @@ test('a replay does not bring back an earlier value', () =>
     await second.signal('a', 'go');
     await pass(5000);
     expect(await second.get('a')).toMatchObject({ progress: 'imported', steps: { length: 3 } });
+  }));
+
+test('a waiting run has its progress although a renewal has skipped it, as SQL backends do with a locked row', () =>
+  simulated(async ({ shared, backend, pass }) => {
+    vi.spyOn(backend.queues!, 'extend').mockResolvedValue({ lost: [], cancelled: [] });
+    const imports = shared.workflow('imports', async (wf) => {
+      wf.progress('begun');
+      await wf.step('rows', () => pass(500));
+      await wf.receive('never');
+    });
+    imports.work();
+    await imports.start('a');
+    await pass(2000);
+    expect(await imports.get('a')).toMatchObject({ state: 'waiting', progress: 'begun' });
+  }));
+
+test('a waiting run has its progress although its release was lost, and the worker has kept its function', () =>
+  simulated(async ({ shared, backend, pass }) => {
+    const queues = backend.queues!;
+    const exchange = queues.exchange.bind(queues);
+    let losses = 1;
+    vi.spyOn(queues, 'exchange').mockImplementation((queue, settlements, claim) =>
+      exchange(queue, settlements.length > 0 && losses-- > 0 ? [] : settlements, claim),
+    );
+    const imports = shared.workflow('imports', async (wf) => {
+      const never = wf.receive('never');
+      await wf.step('rows', () => wf.progress('imported'));
+      await never;
+    });
+    imports.work();
+    await imports.start('a');
+    await pass(60_000);
+    expect(await imports.get('a')).toMatchObject({ state: 'waiting', progress: 'imported' });
   }));
 
 test('progress that is too large makes the run stuck', () =>

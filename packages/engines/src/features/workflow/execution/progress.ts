@@ -14,29 +14,36 @@ export class RunProgress {
   onChange: () => void = () => {};
   /** The number of reports that steps have made. */
   stepReports = 0;
-  #pending: { readonly value: unknown } | undefined;
+  #latest: { readonly value: unknown } | undefined;
+  #isTaken = false;
 
   /** Keeps a copy of `value` as the run's latest progress. Throws if the value cannot be stored. */
   report(value: unknown, isFromStep: boolean): void {
-    this.#pending = { value: storedCopy('the progress', value ?? null, { maxBytes: MAX_BYTES, dropsMethods: true }) };
+    this.#latest = { value: storedCopy('the progress', value ?? null, { maxBytes: MAX_BYTES, dropsMethods: true }) };
+    this.#isTaken = false;
     if (!isFromStep) return;
     this.stepReports++;
     this.onChange();
   }
 
   /**
-   * Drops the value that has not been stored yet. Call this when the workflow function gets the outcome of a step that
-   * has reported progress. A replay repeats the function's earlier reports, but not the step's. Storing one of them
+   * Drops the value. Call this when the workflow function gets the outcome of a step that has reported progress under
+   * an earlier claim. A replay repeats the function's earlier reports, but not the step's. Storing one of them
    * would overwrite the step's newer value.
    */
   discard(): void {
-    this.#pending = undefined;
+    this.#latest = undefined;
+  }
+
+  /** Stores the latest value again. Call this if the write that ended an earlier claim may have been lost. */
+  repeat(): void {
+    this.#isTaken = false;
   }
 
   /** Returns the encoded progress, or undefined if none has been reported since the last call. */
   take(values: Values): string | undefined {
-    const pending = this.#pending;
-    this.#pending = undefined;
-    return pending && values.encode('the progress', pending.value, ENCODED_MAX_BYTES);
+    if (this.#isTaken || this.#latest === undefined) return undefined;
+    this.#isTaken = true;
+    return values.encode('the progress', this.#latest.value, ENCODED_MAX_BYTES);
   }
 }
