@@ -54,7 +54,7 @@ export interface WorkflowRacer {
 }
 
 const describeDoubt = <E>({ call }: Doubt<E>): string =>
-  `${describeWorkflowCall(call.id)} has got ${takesSignal(call.id) ? 'a signal' : 'an event'}, but may have lost a race that is built by hand or has an async function as a member: use wf.race(), which cancels its losers, and redrive the run. If the loser has made calls since it lost, pass the first call of the race as fromStep`;
+  `${describeWorkflowCall(call.id)} has got ${takesSignal(call.id) ? 'a signal' : 'an event'}, but may have lost a race that is built by hand or has an async function as a member, or was left when Promise.all rejected: use wf.race(), which cancels its losers, and redrive the run. If the loser has made calls since it lost, pass the first call of the race as fromStep`;
 
 const strandOf = <E>({ root, mark }: Call<E>): Mark => root ?? mark;
 const isHeld = <E>(call: Call<E>): boolean => call.isHeld;
@@ -78,7 +78,7 @@ export class UnseenRaces<E> {
   readonly #inbox: WorkflowInbox<E>;
   #clock = 0;
   /** Those whose losers are pending, and have not been awaited again. */
-  #losses: Loss[] = [];
+  readonly #losses: Loss[] = [];
   readonly #doubts = new Map<Place, Doubt<E>>();
   /** The signals that the journal gives to receives which, with the present code, have visibly lost. */
   readonly #refused = new Map<Place, Letter<E> | undefined>();
@@ -95,8 +95,12 @@ export class UnseenRaces<E> {
     this.#inbox = inbox;
   }
 
-  /** Call this for a promise that is passed to a race, and is not that of a call. */
-  addRacer(): WorkflowRacer {
+  /**
+   * Call this for a promise that is passed to a race, and is not that of a call.
+   *
+   * @param isRace False for a member of `Promise.all`. It can lose, but its end does not show that the function goes on.
+   */
+  addRacer(isRace: boolean = true): WorkflowRacer {
     let { turn } = this.#calls;
     let loss: Loss | undefined;
     const used = (): void => {
@@ -109,10 +113,10 @@ export class UnseenRaces<E> {
       else loss = this.#add({ at: this.#clock++, turn, hasPromise: true });
     };
     const settled = (): void => {
-      if (loss === undefined) this.#resumed();
-      else if (this.#reaction !== undefined && covers(loss, this.#reaction.doubt.call))
-        this.#reaction.doubt.loser ??= loss;
-      if (loss !== undefined) this.#remove(loss);
+      if (loss === undefined && isRace) this.#resumed();
+      if (loss === undefined) return;
+      if (this.#reaction !== undefined && covers(loss, this.#reaction.doubt.call)) this.#reaction.doubt.loser ??= loss;
+      this.#remove(loss);
     };
     return { used, setAwaited, settled };
   }
@@ -250,14 +254,21 @@ export class UnseenRaces<E> {
   }
 
   #add(loss: Loss, except?: Call<E>): Loss {
+    const last = this.#losses.at(-1);
     this.#losses.push(loss);
     this.#cause = undefined;
+    // A large `Promise.all` leaves many losers at one moment, and they all cover the same calls.
+    if (last?.hasPromise === true && last.at === loss.at - 1) return loss;
     for (const call of this.#calls.open.values()) call.mayHaveLost ||= call !== except && covers(loss, call);
     return loss;
   }
 
   #remove(loss: Loss): void {
-    this.#losses = this.#losses.filter((other) => other !== loss);
+    const index = this.#losses.indexOf(loss);
+    if (index >= 0) this.#losses.splice(index, 1);
+    // A later loss covers every call that this one did.
+    const last = this.#losses.at(-1);
+    if (last?.hasPromise === true && last.at > loss.at) return;
     for (const call of this.#calls.open.values()) call.mayHaveLost &&= this.#isCovered(call);
   }
 

@@ -73,7 +73,6 @@ const isCall = (member: Combinator['members'][number]): boolean => 'name' in mem
 /** Whether the manual lets a combinator make the run stuck, depending on who wins it. */
 export function isDoubtful({ kind, members }: Combinator): boolean {
   const calls = members.filter(isCall);
-  if (kind === 'Promise.all') return calls.length === 1 && calls[0]!.kind === 'sleep';
   return kind.startsWith('firstOf') ? calls.length > 0 : kind !== 'wf.race' && calls.length < members.length;
 }
 
@@ -198,7 +197,7 @@ export class ModelFunction {
     const settle = (outcome: Outcome, winner: number): void => {
       isSettled = true;
       // "A receive that has lost wf.race(), or a Promise.race of calls, takes no signal until it is awaited again."
-      const isBuiltIn = kind === 'Promise.race' || kind === 'Promise.any';
+      const isBuiltIn = kind.startsWith('Promise.');
       const isAmongCalls = isBuiltIn || (kind !== 'firstOfWrapped' && isCall(members[winner]!));
       for (const loser of pending) {
         loser.isBehind = true;
@@ -217,9 +216,9 @@ export class ModelFunction {
       const onOutcome: Continuation = (outcome) => {
         pending.delete(parts[index]!);
         parts[index]!.hasEnded = true;
-        if (isDoubtful({ kind, members })) this.#runtime.doubt();
         // The calls of a race that something else has won still lose against the first of them.
         const decides = kind !== ('value' in outcome ? 'Promise.all' : 'Promise.any');
+        if (isDoubtful({ kind, members }) && (decides || kind !== 'Promise.all')) this.#runtime.doubt();
         if (isSettled && decides && kind !== 'firstOfWrapped' && isCall(member))
           for (const loser of pending) loser.hasLost ||= isCall(members[parts.indexOf(loser)]!);
         if (isSettled) return;

@@ -154,10 +154,12 @@ export const follow = <T>(promise: Promise<T>, origin: Origin): Promise<T> => at
 
 /**
  * Starts to track a value that workflow code has put into a race, if it is a plain built-in promise. Returns `value`.
+ *
+ * @param isRace False for a member of `Promise.all`.
  */
-export function followMember(value: unknown): unknown {
+export function followMember(value: unknown, isRace: boolean = true): unknown {
   const races = isPlainPromise(value) && Object.isExtensible(value) ? currentRaces() : undefined;
-  return races === undefined ? value : follow(value as Promise<unknown>, races.addRacer());
+  return races === undefined ? value : follow(value as Promise<unknown>, races.addRacer(isRace));
 }
 
 /** Whether `value` is the promise of a `wf` call or of a branch of `wf.race()`, or derives only from such promises. */

@@ -1,6 +1,6 @@
 /**
- * Wraps `Promise.race` and `Promise.any`, to see which promises workflow code passes to them. There is no other way to
- * learn that an async function has lost a race. The wrappers exist only during turns, and pass the same promises on to
+ * Wraps `Promise.race`, `Promise.any` and `Promise.all`, to see which promises workflow code passes to them. There is no
+ * other way to learn that an async function has lost a race, or was left when `Promise.all` rejected. The wrappers exist only during turns, and pass the same promises on to
  * the built-in functions.
  */
 import type { AsyncLocalStorage } from 'node:async_hooks';
@@ -9,7 +9,7 @@ import type { WorkflowReplay } from '@quorate/patterns/workflow';
 /** Returns the kernel's tracker of a function's races, or undefined between the function's turns. */
 type Races = () => WorkflowReplay['races'] | undefined;
 
-const NAMES = ['race', 'any'] as const;
+const NAMES = ['race', 'any', 'all'] as const;
 
 /**
  * Identifies the workflow function whose code is running. A plain variable would not do, because the promise callbacks
@@ -17,7 +17,12 @@ const NAMES = ['race', 'any'] as const;
  */
 let context: AsyncLocalStorage<Races | undefined> | undefined;
 
+let wrapped: readonly { name: (typeof NAMES)[number]; original: unknown; wrapper: unknown }[] = [];
+
 export const currentRaces: Races = () => context?.getStore()?.();
+
+/** Whether the present async context is that of a workflow function, and not of one of its steps. */
+export const isWorkflowCode = (): boolean => context?.getStore() !== undefined;
 
 /**
  * Calls `run` in the async context of the workflow function that `races` belongs to. If `races` is undefined, `run`
@@ -33,23 +38,28 @@ export const canWrapRaces = (): boolean =>
   NAMES.every((name) => Object.getOwnPropertyDescriptor(Promise, name)?.writable === true);
 
 /**
- * Wraps `Promise.race` and `Promise.any`. When workflow code calls one of them, each element of its argument is first
- * passed through `follow`. Returns a function that removes the wrappers.
+ * Wraps the combinators. When workflow code calls one of them, each element of its argument is first passed through
+ * `follow`. Returns a function that removes the wrappers.
  */
-export function wrapRaces(follow: (member: unknown) => unknown): () => void {
-  function* followAll(members: Iterable<unknown>): Iterable<unknown> {
-    for (const member of members) yield follow(member);
+export function wrapRaces(follow: (member: unknown, isRace: boolean) => unknown): () => void {
+  function* followAll(members: Iterable<unknown>, isRace: boolean): Iterable<unknown> {
+    for (const member of members) yield follow(member, isRace);
   }
-  const apply = (original: typeof Promise.race, self: unknown, [members]: [Iterable<unknown>]): unknown =>
-    Reflect.apply(original, self, [currentRaces() === undefined ? members : followAll(members)]);
-  const wrapped = NAMES.map((name) => ({
-    name,
-    original: Promise[name],
-    wrapper: new Proxy(Promise[name], { apply }),
-  }));
-  for (const { name, wrapper } of wrapped) Reflect.set(Promise, name, wrapper);
+  wrapped = NAMES.map((name) => {
+    const apply = (original: typeof Promise.race, self: unknown, [members]: [Iterable<unknown>]): unknown =>
+      Reflect.apply(original, self, [currentRaces() === undefined ? members : followAll(members, name !== 'all')]);
+    return { name, original: Promise[name], wrapper: new Proxy(Promise[name], { apply }) };
+  });
+  setWrappers(true);
   return () => {
-    for (const { name, original, wrapper } of wrapped)
-      if (Promise[name] === wrapper) Reflect.set(Promise, name, original);
+    setWrappers(false);
+    wrapped = [];
   };
+}
+
+/** Installs or removes the wrappers of the present turns. It leaves a function that other code has installed. */
+export function setWrappers(areInstalled: boolean): void {
+  for (const { name, original, wrapper } of wrapped)
+    if (Promise[name] === (areInstalled ? original : wrapper))
+      Reflect.set(Promise, name, areInstalled ? wrapper : original);
 }

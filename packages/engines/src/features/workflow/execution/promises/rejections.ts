@@ -7,9 +7,11 @@
  * The application's other promises are not touched.
  *
  * Bun and Deno have no promise hooks. Deno has an event for unhandled rejections instead. This module cancels that
- * event if the error comes from a call such as `wf.step()`.
+ * event if the error comes from a call such as `wf.step()`. Bun calls the process's listeners in the async context of
+ * the rejected promise, so a listener can tell the rejections of workflow code from the application's.
  */
 import { promiseField } from './promise-field.ts';
+import { isWorkflowCode, setWrappers } from './race-watch.ts';
 
 /**
  * The maximum number of rejections that `PromiseOwner.unhandled` holds. Only the earliest rejection that remains
@@ -78,6 +80,21 @@ function excuseThrown(event: { readonly reason: unknown; preventDefault(): void 
   if (thrownByCalls.has(event.reason as object)) event.preventDefault();
 }
 
+/** The method of a listener that tells whether the present rejection is a workflow's. Copies of Quorate share it. */
+const IS_OWN = Symbol.for('quorate.isWorkflowRejection');
+
+/**
+ * The listener for unhandled rejections on Bun. Any listener keeps the process from ending. So if the application has
+ * none, this one throws the application's rejections, which ends the process as Bun would have.
+ */
+const excuseOwn = /* @__PURE__ */ Object.assign(
+  (reason: unknown): void => {
+    const listeners = process.listeners('unhandledRejection') as { [IS_OWN]?(): boolean }[];
+    if (listeners.every((each) => each[IS_OWN]?.() === false)) throw reason;
+  },
+  { [IS_OWN]: isWorkflowCode },
+);
+
 /**
  * Whether a value is a built-in promise. Returns false for an instance of a `Promise` subclass, which some SDKs return.
  * On such an instance, the native `then` calls the subclass's constructor, which may throw.
@@ -120,6 +137,8 @@ const HOOKS = {
     if (isPlainPromise(promise)) observe(promise, undefined, (error) => owner.rejected(promise, error));
     if (++created % PROMISES_PER_CHECK === 0 && !hasStackLeft()) {
       enable(UNTIL_NEXT_JOB);
+      // An overflow inside a wrapper would leave the members of a combinator without a handler.
+      setWrappers(false);
       owner.onOverflow?.();
     }
     if (parent === undefined) return;
@@ -143,6 +162,7 @@ const HOOKS = {
 const UNTIL_NEXT_JOB = {
   before(promise: Promise<unknown>): void {
     enable(HOOKS);
+    setWrappers(true);
     HOOKS.before(promise);
   },
   after: (): void => HOOKS.after(),
@@ -152,6 +172,13 @@ function enable(hooks: object): void {
   stopHooks?.();
   const v8 = globalThis.process?.getBuiltinModule?.('node:v8');
   stopHooks = v8?.promiseHooks?.createHook(hooks) as (() => void) | undefined;
+}
+
+/** Bun and Deno can report a rejection after its turn, so the listener is never removed. */
+function listenForRejections(): void {
+  const events = globalThis as { addEventListener?(type: string, listener: typeof excuseThrown): void };
+  if (!('Bun' in globalThis)) events.addEventListener?.('unhandledrejection', excuseThrown);
+  else if (!process.listeners('unhandledRejection').includes(excuseOwn)) process.on('unhandledRejection', excuseOwn);
 }
 
 /**
@@ -164,10 +191,7 @@ export function watchPromises(): () => void {
   } catch {
     // Bun has `promiseHooks.createHook`, but it throws.
   }
-  const events = globalThis as { addEventListener?(type: string, listener: typeof excuseThrown): void };
-  // Deno has no promise hooks, so listen for unhandled rejections instead. Deno fires that event after the turn, so the
-  // listener is never removed. Adding it again has no effect.
-  if (stopHooks === undefined) events.addEventListener?.('unhandledrejection', excuseThrown);
+  if (stopHooks === undefined) listenForRejections();
   return () => {
     stopHooks?.();
     stopHooks = undefined;
