@@ -36,6 +36,8 @@ export interface Call<E> extends Pick<WorkflowCall, 'waitMs' | 'endMs' | 'event'
   /** True while it must not begin, because such a loser may have made it. */
   isHeld: boolean;
   isAnnounced?: boolean;
+  /** For a `waitFor`, the position of a match that the run had received before the call. */
+  passedOver?: number | undefined;
   /** When a limit first refused the coming attempt. */
   blockedAtMs?: number | undefined;
   /** Set once it has been cancelled. `error` is set if the whole run was. */
@@ -83,6 +85,10 @@ export const newCall = <E>(
   root: undefined,
   isHeld: false,
 });
+
+/** Whether the end of the function would cancel a step or a child that nothing shows to have lost a race. */
+export const isNeededWork = <E>({ id, isCleanup, cancellation, hasLost, mayHaveLost }: Call<E>): boolean =>
+  !isWait(id) && isCleanup !== true && cancellation === undefined && !hasLost && !mayHaveLost;
 
 /** Whether an aborted run must undo the call. */
 export function needsUndo<E>({ id, outcome }: Call<E>): boolean {

@@ -176,7 +176,8 @@ export class Calls<E> {
     const waitMs = endMs === undefined ? call.waitMs : Math.max(0, endMs - nowMs);
     if (isWait(id)) {
       const deadline = waitMs === undefined ? undefined : { untilMs: nowMs + waitMs };
-      const source = call.event && { event: call.event };
+      const { event, passedOver } = call;
+      const source = event && { event: passedOver === undefined ? event : { ...event, passedOver } };
       return { kind: 'record', entry: { kind: 'waiting', ...deadline, ...source, call: id, atMs: nowMs } };
     }
     this.move(call, 'busy');

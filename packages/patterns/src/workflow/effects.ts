@@ -60,6 +60,8 @@ export interface WorkflowDefect<E = unknown> {
   readonly error?: E | undefined;
   /** Set if it is an ordinary failure, at which the run was asked to pause. */
   readonly isPause?: boolean | undefined;
+  /** For a mismatch, an earlier patch of the journal that the function has not asked for. Other code may match. */
+  readonly unknownPatch?: string | undefined;
   /** For a pause, the calls that have led to the error. */
   readonly causes?: WorkflowCauses | undefined;
 }

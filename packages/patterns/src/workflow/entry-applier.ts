@@ -12,6 +12,7 @@ import {
   type WorkflowEntry,
   workflowCallKey,
 } from './journal.ts';
+import { Patches } from './patches.ts';
 import type { UnseenRaces } from './races.ts';
 import type { Rejections } from './rejections.ts';
 
@@ -20,6 +21,7 @@ export class EntryApplier<E> {
   applied = 0;
   /** When the last step ended. The function cannot have got past that step before a cancellation that is older. */
   steppedAtMs: number = Number.NEGATIVE_INFINITY;
+  readonly patches: Patches = new Patches();
   readonly #agenda: Agenda<E>;
   readonly #calls: Calls<E>;
   readonly #races: UnseenRaces<E>;
@@ -40,8 +42,10 @@ export class EntryApplier<E> {
     if (this.#ending.cancelled === undefined && this.#ending.outcome === undefined) this.#rejections.reset();
     if ('call' in entry) return this.#applyToCall(entry);
     switch (entry.kind) {
-      case 'begun':
       case 'patched':
+        this.patches.pass(entry.name);
+        return [];
+      case 'begun':
       case 'paused':
         return [];
       case 'cancelling':
@@ -154,10 +158,12 @@ export class EntryApplier<E> {
     else if (this.#ending.outcome !== undefined)
       code = this.#ending.outcome.kind === 'done' ? 'has returned' : 'has thrown';
     const why = `the journal does not match the code: entry ${this.applied} is ${recorded}, but the function ${code}`;
-    this.#ending.stuck = this.#ending.defect ?? {
+    const defect = this.#ending.defect ?? {
       why,
       ...(this.#ending.outcome?.kind === 'failed' && { error: this.#ending.outcome.error }),
     };
+    const unknownPatch = this.patches.unknown;
+    this.#ending.stuck = unknownPatch === undefined ? defect : { ...defect, unknownPatch };
     return [];
   }
 }

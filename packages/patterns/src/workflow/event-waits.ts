@@ -114,9 +114,11 @@ export class EventWaits<E> {
   }
 
   /** Reports the result of a search. It has seen all events that were committed by `asOfMs`. */
-  searched(id: WorkflowCallId, match: WorkflowMatch<E> | undefined, asOfMs: number): void {
+  searched(id: WorkflowCallId, match: WorkflowMatch<E> | undefined, asOfMs: number, passedOver?: number): void {
     const search = this.#searches.get(workflowCallKey(id));
-    if (search !== undefined) Object.assign(search, { match, asOfMs, isInDoubt: false });
+    if (search === undefined) return;
+    Object.assign(search, { match, asOfMs, isInDoubt: false });
+    search.call.passedOver = passedOver;
   }
 
   /** Reports that events may have arrived. The run searches again before it rests. */

@@ -76,8 +76,11 @@ export type WorkflowCallEntry<E = unknown> = WorkflowCallEvent<E> & {
   readonly message?: number | undefined;
   /** The `replyTo` of that message. */
   readonly replyTo?: string | undefined;
-  /** What a `waitFor` waits for, or with `position` what it has got. One that is done without it has timed out. */
-  readonly event?: (WorkflowEventSource & { readonly position?: number }) | undefined;
+  /**
+   * What a `waitFor` waits for, or with `position` what it has got. One that is done without it has timed out.
+   * `passedOver` is the position of a match that the run had received before the call.
+   */
+  readonly event?: (WorkflowEventSource & { readonly position?: number; readonly passedOver?: number }) | undefined;
   /** Set for a step, a transaction or a child that cleans up. */
   readonly isCleanup?: true | undefined;
   /** The number of outcomes that the function had seen when it made the call. Left out if those are all so far. */

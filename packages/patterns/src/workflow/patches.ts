@@ -4,14 +4,27 @@ import type { WorkflowEntry } from './journal.ts';
 export class Patches {
   readonly #decisions = new Map<string, boolean>();
   readonly #unrecorded: string[] = [];
+  readonly #asked = new Set<string>();
+  /** The patches whose entries the replay has reached. */
+  readonly #passed: string[] = [];
+
+  /** A patch that the replay has passed although the function has never asked for it. Newer code may have written it. */
+  get unknown(): string | undefined {
+    return this.#passed.findLast((name) => !this.#asked.has(name));
+  }
+
+  pass(name: string): void {
+    this.#passed.push(name);
+  }
 
   /** Notes the entry when it is read, because it comes after the place where the function asks. */
   add(entry: WorkflowEntry): void {
     if (entry.kind === 'patched') this.#decisions.set(entry.name, this.#decisions.get(entry.name) ?? true);
   }
 
-  /** Returns the decision, if it has been made. */
-  get(name: string): boolean | undefined {
+  /** Returns the decision, if it has been made. Call this when the function asks. */
+  ask(name: string): boolean | undefined {
+    this.#asked.add(name);
     return this.#decisions.get(name);
   }
 

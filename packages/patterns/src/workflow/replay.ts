@@ -17,13 +17,14 @@
  */
 import { assert } from '../base/index.ts';
 import { Agenda } from './agenda.ts';
-import { isChild, isWait } from './call.ts';
+import { isChild, isNeededWork, isWait } from './call.ts';
 import { Calls } from './calls.ts';
 import type { WorkflowDefect, WorkflowEffect, WorkflowProgress } from './effects.ts';
 import { Ending, FOREIGN_AWAIT } from './ending.ts';
 import { EntryApplier } from './entry-applier.ts';
 import type { EventWaits } from './event-waits.ts';
 import {
+  describeWorkflowCall,
   startOf,
   type WorkflowCall,
   type WorkflowCallEntry,
@@ -33,7 +34,6 @@ import {
   type WorkflowMessage,
   type WorkflowOutcome,
 } from './journal.ts';
-import { Patches } from './patches.ts';
 import { UnseenRaces } from './races.ts';
 import { Rejections } from './rejections.ts';
 
@@ -51,22 +51,26 @@ export class WorkflowReplay<E = unknown> {
   orderAdvice: string | undefined;
   /** Whether the function has seen all entries that were written before it was started. */
   hasCaughtUp = false;
+  /** Whether the function's next turn follows from an entry that was recorded earlier. See {@link markEarlier}. */
+  isRepeating = false;
   #entries: WorkflowEntry<E>[] = [];
   /** The index of the next of those entries to apply. */
   #index = 0;
+  /** How many of the entries that remain to be applied were recorded under an earlier claim. */
+  #earlier = 0;
   readonly #agenda = new Agenda<E>();
   readonly #calls = new Calls<E>(this.#agenda);
   /** Numbers the outcomes, and relates each call to them. */
-  readonly order: Readonly<Pick<Calls<E>, 'ended' | 'stamp'>> = this.#calls;
+  readonly order: Readonly<Pick<Calls<E>, 'ended' | 'stamp' | 'get'>> = this.#calls;
   /** Takes the results of searches for events. */
   readonly events: Pick<EventWaits<E>, 'searched' | 'doubt'> = this.#agenda.events;
   readonly #rejections = new Rejections<E>();
   readonly #races = new UnseenRaces<E>(this.#calls, this.#agenda.inbox);
   /** Takes the driver's reports on races whose members are not all calls. */
   readonly races: Pick<UnseenRaces<E>, 'addRacer' | 'calledBack' | 'restarts'> = this.#races;
-  readonly #patches = new Patches();
   readonly #ending = new Ending<E>(this.#calls);
   readonly #applier = new EntryApplier<E>(this.#agenda, this.#calls, this.#races, this.#rejections, this.#ending);
+  readonly #patches = this.#applier.patches;
   /** The time of the latest outcome or cancellation, or else that of the start, once it has been asked for. */
   #timeMs: number | undefined;
   /** Set while the function has used the time of its start, and no entry has it yet. */
@@ -126,12 +130,12 @@ export class WorkflowReplay<E = unknown> {
   patched(name: string): boolean {
     const isLater = (entry: WorkflowEntry<E>): boolean =>
       'call' in entry ? !this.#calls.wasMade(entry.call) : entry.kind === 'returned' || entry.kind === 'aborted';
-    return this.#patches.get(name) ?? this.#patches.decide(name, !this.#entries.slice(this.#index).some(isLater));
+    return this.#patches.ask(name) ?? this.#patches.decide(name, !this.#entries.slice(this.#index).some(isLater));
   }
 
   /** Whether the run has taken the code behind a patch, at any place in its journal. */
   hasPatch(name: string): boolean {
-    return this.#patches.get(name) === true;
+    return this.#patches.ask(name) === true;
   }
 
   /** Adds durable entries: first those of earlier activations, then each one as it is written. */
@@ -140,6 +144,12 @@ export class WorkflowReplay<E = unknown> {
       this.#entries.push(entry);
       this.#patches.add(entry);
     }
+  }
+
+  /** Reports that another execution of the function has recorded the entries that have not been applied yet. */
+  markEarlier(): void {
+    this.#earlier = this.#entries.length - this.#index;
+    this.isRepeating = this.#earlier > 0;
   }
 
   /** Keeps the signal at this position of the inbox from being received, because a redrive has withheld it. */
@@ -225,14 +235,22 @@ export class WorkflowReplay<E = unknown> {
   /**
    * Reports that the function has returned or thrown.
    *
-   * @param defect Makes the run stuck instead of failing it, unless it is cancelled.
+   * @param defect If it has thrown, makes the run stuck instead of failing it, unless it is cancelled.
    */
   ended(outcome: WorkflowOutcome<E> & { readonly causes?: WorkflowCauses }, defect?: WorkflowDefect<E>): void {
     if (this.#ending.outcome !== undefined) return;
     this.#ending.outcome = outcome;
-    this.#ending.outcomeDefect = defect;
+    this.#ending.outcomeDefect = outcome.kind === 'done' ? this.#unawaited() : defect;
     this.#races.ended(outcome.kind === 'done');
     this.#ending.cancelAll();
+  }
+
+  /** Returns the defect of a function that returns in the turn in which it has asked for work, which would never run. */
+  #unawaited(): WorkflowDefect<E> | undefined {
+    const call = this.#calls.open.values().find((each) => each.turn === this.#calls.turn && isNeededWork(each));
+    if (call === undefined) return undefined;
+    const why = `the function has returned without awaiting ${describeWorkflowCall(call.id)}, which would never run: await it. In place of forEach(async …), use a loop or Promise.all`;
+    return { why };
   }
 
   /** Reports that the function cannot continue. The run is stuck, unless it is cancelled afterwards. */
@@ -259,6 +277,8 @@ export class WorkflowReplay<E = unknown> {
 
   #shift(): WorkflowEntry<E> {
     const entry = this.#entries[this.#index++]!;
+    this.isRepeating = this.#earlier > 0;
+    if (this.isRepeating) this.#earlier--;
     this.#timeMs ??= startOf(entry);
     if (TIMED.includes(entry.kind)) this.#timeMs = Math.max(this.#timeMs, entry.atMs);
     if (!this.isReplaying) {

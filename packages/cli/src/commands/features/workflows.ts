@@ -133,7 +133,8 @@ function describe(run: WorkflowRunInfo): string {
       const { child, event, state, failures, result } = step;
       const outcome = state === 'done' ? toJsonText(result) : failures.at(-1)?.error.message;
       const subject = child ? `${child.workflow} ${child.id}` : event && `stream ${event.stream}, key ${event.key}`;
-      const detail = [subject, excerpt(outcome)].filter((part) => part !== undefined);
+      const skipped = event?.passedOver && `skipped event ${event.passedOver}, which the run had already received`;
+      const detail = [subject, skipped || undefined, excerpt(outcome)].filter((part) => part !== undefined);
       return [
         step.startedAt,
         step.type,

@@ -99,6 +99,10 @@ export class JobHistory {
     return this.#options.errors?.at(-1)?.error;
   }
 
+  get lastErrorAtMs(): number | undefined {
+    return this.#options.errors?.at(-1)?.at;
+  }
+
   /**
    * Replaces the job's list of errors with `error`, or clears the list if `error` is undefined. Workflows use it to
    * record the error of the step that a run is retrying.

@@ -3,12 +3,16 @@
  * timer cancels it. The timer is a delayed job in a separate queue. It does nothing if the run has begun by then.
  */
 import { reasonOf } from '@quorate/patterns/base';
-import type { QueueOutcome } from '../../ports/queue-store.ts';
+import type { QueueOutcome, StoredQueueJob } from '../../ports/queue-store.ts';
+import { errorFromDetails } from '../../runtime/errors/error-details.ts';
 import type { HeldJob } from '../queue/worker/attempt.ts';
+import { subjectOfQueue } from '../queue/worker/job-stats.ts';
 import type { Companion } from '../queue-jobs/companion-queues.ts';
-import { deadlineError } from './deadline.ts';
+import { historyIn } from '../queue-jobs/new-jobs.ts';
+import { Meter } from '../stats/meter.ts';
+import { deadlineError, isMissedDeadline, warnOfMissedDeadline } from './deadline.ts';
 import { deadlineQueueOf, type Timer } from './storage/deadline-jobs.ts';
-import { cancelMessage, type RunData } from './storage/format.ts';
+import { cancelMessage, outcomeOf, type RunData } from './storage/format.ts';
 import type { RunStore } from './storage/run-store.ts';
 
 const TIMERS_AT_ONCE = 100;
@@ -42,5 +46,21 @@ async function expire(store: RunStore, held: HeldJob): Promise<QueueOutcome> {
   // An earlier attempt of this timer may have cancelled the run, and failed before notifying the run's parent. So on a
   // retry, the last argument makes `cancel` notify the parent even if the run is already cancelled.
   await store.cancel(jobId, { ...cancelMessage(store.workflow, id, deadline.atMs), error }, held.job.attempt > 1);
+  const ended = await store.job(jobId);
+  if (ended !== undefined && ended.startedAtMs === undefined) reportIfMissed(store, id, ended);
   return DONE;
+}
+
+/** Reports a run that its deadline has ended before any worker had it, as a worker would. */
+function reportIfMissed({ context, workflow, queue }: RunStore, id: string, job: StoredQueueJob): void {
+  const outcome = outcomeOf(context.values, workflow, id, job);
+  if (outcome?.kind !== 'failed' || !isMissedDeadline(outcome.error)) return;
+  const { error } = outcome;
+  const { context: own } = historyIn(context.values, job.options);
+  const run = { kind: 'workflow', name: workflow, id, attempt: 1, context: own } as const;
+  warnOfMissedDeadline(context, run, error);
+  context.hooks.failed(run, 'failed', errorFromDetails(error));
+  const meter = Meter.of(context, subjectOfQueue(queue)!);
+  meter?.failure({ outcome: 'failed', error, jobId: job.id, attempt: 1 });
+  if (meter !== undefined) meter.tally().discarded++;
 }

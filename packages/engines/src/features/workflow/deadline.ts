@@ -2,11 +2,15 @@
  * The option `deadlineMs` of a run. The run's worker cancels the run at the deadline. A run that no worker can claim is
  * handled in deadline-timers.ts.
  */
+import type { Context } from '../../runtime/context.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
+import type { StoredWork } from '../../runtime/handlers/work-hooks.ts';
 import { checkAbove, clampDuration } from '../../runtime/validation/arguments.ts';
 import { dueOf } from '../queue-jobs/new-jobs.ts';
 import type { WorkflowStartOptions } from './options.ts';
 import { abortError, type RunData } from './storage/format.ts';
+
+const MISSED = 'deadline-missed';
 
 /** Computes a run's deadline. `deadlineMs` counts from when the run is due, after any `delayMs` or `runAt`. */
 export function deadlineOf(
@@ -21,5 +25,14 @@ export function deadlineOf(
 
 export function deadlineError(workflow: string, id: string, ms: number): ErrorDetails {
   const error = abortError('cancelled', workflow, id);
-  return { ...error, message: `${error.message}, because it took longer than its deadlineMs of ${ms}` };
+  const message = `${error.message}, because it took longer than its deadlineMs of ${ms}`;
+  return { ...error, message, fields: { reason: MISSED } };
+}
+
+/** Whether this error of a cancelled run is that of its deadline. Such a run is reported as a failure. */
+export const isMissedDeadline = (error: ErrorDetails): boolean => error.fields?.['reason'] === MISSED;
+
+export function warnOfMissedDeadline({ warnings, hooks }: Context<unknown>, run: StoredWork, error: ErrorDetails): void {
+  const work = hooks.fieldsOf(run, 'failed');
+  warnings.once('QUORATE_WORKFLOW', error.message, { key: `deadline ${run.name}`, error, work });
 }

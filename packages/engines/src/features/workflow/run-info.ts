@@ -95,7 +95,7 @@ export interface WorkflowRunSummary<I = unknown, R = unknown> {
   readonly error: string | undefined;
   /** The class name, stack and causes of the error that `error` describes, if one was thrown. */
   readonly errorDetails: ErrorDetails | undefined;
-  /** The last error of a step that is being retried. */
+  /** The last error of a step that is being retried, or why workers leave the run to others with newer code. */
   readonly retrying?: ErrorDetails;
   /** True if `input` and `result` are left out, because one of them exceeds the `valueMaxBytes` of `list()`. */
   readonly isAbridged?: true;
@@ -125,8 +125,16 @@ export interface WorkflowStepInfo {
   readonly failures: readonly { readonly at: Date; readonly error: ErrorDetails }[];
   /** The child run that this call has started, if any. */
   readonly child: { readonly workflow: string; readonly id: string } | undefined;
-  /** For a `waitFor`: the stream and key that it waits for, and the position of the event that it has received. */
-  readonly event?: { readonly stream: string; readonly key: string; readonly position?: number };
+  /**
+   * For a `waitFor`: the stream and key that it waits for, and the position of the event that it has received. While it
+   * waits, `passedOver` is the position of a match that it has skipped, because a call with another name had received it.
+   */
+  readonly event?: {
+    readonly stream: string;
+    readonly key: string;
+    readonly position?: number;
+    readonly passedOver?: number;
+  };
 }
 
 /** A run with its timeline, from {@link WorkflowRuns.get}. */

@@ -201,8 +201,8 @@ export interface WorkflowScope<Tx = never, S = WorkflowSignals, In = unknown> {
    */
   now(): number;
   /**
-   * True while the function repeats code that the journal shows it has run before, and false inside a step. Use it only
-   * to drop repeated log lines. The calls of the function must not depend on it.
+   * True until the function has reacted to the last outcome that was recorded earlier, and false inside a step. Use it
+   * only to drop repeated log lines. A crash can then lose a line. The calls of the function must not depend on it.
    *
    * @example
    * if (!wf.isReplaying) logger.info('waiting for approval');
@@ -250,8 +250,8 @@ export interface WorkflowScope<Tx = never, S = WorkflowSignals, In = unknown> {
   ): Promise<WorkflowSignalValue<S, Name, T> | undefined>;
   /**
    * Waits for the first event in `stream` that has `options.key` and passes `options.when`. Every event since the run
-   * was started or triggered counts, even one from before this call. Calls with the same `name` never get the same
-   * event twice. The run uses no worker while it waits.
+   * was started or triggered counts, even one from before this call. It skips the events that the run had received
+   * before this call. Only calls with different names that wait at the same time can get the same event. The run uses no worker while it waits.
    *
    * @example
    * const event = await wf.waitFor('delivery', parcels, { key: tracking, when: ({ body }) => body.delivered });

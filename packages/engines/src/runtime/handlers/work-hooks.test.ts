@@ -356,6 +356,22 @@ describe('onFailed', () => {
   });
 });
 
+test('with wf.isReplaying, a fan-out logs each outcome once, whichever process has the run', async () => {
+  await using own = scene({});
+  const [names, lines] = [['legal', 'finance', 'security'], [] as string[]];
+  const processes = [1, 2].map(() =>
+    own.open().workflow('approvals', async (wf) => {
+      await Promise.all(names.map((name) => wf.receive(name).then(() => wf.isReplaying || lines.push(name))));
+    }),
+  );
+  for (const [index, name] of [undefined, ...names].entries()) {
+    const approvals = processes[index % 2]!;
+    await (name === undefined ? approvals.start('7') : approvals.signal('7', name));
+    await own.box.result(approvals.work().stopWhenEmpty());
+  }
+  expect(lines).toEqual(names);
+});
+
 test.each([false, true])('with wf.isReplaying, each line is logged once (repeat: %s)', async (repeat) => {
   await using own = scene({ repeat });
   const lines: string[] = [];

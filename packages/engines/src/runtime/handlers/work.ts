@@ -81,8 +81,8 @@ export interface WorkOptions {
    * or rejects, its error becomes a warning. It runs without an async context, and `close()` waits for it.
    *
    * It also reports a consumer or trigger whose group is refused, a schedule that cannot start, and an actor's alarm or
-   * message that has failed three times, all as `stuck`. It does not report a cancellation, including that by
-   * `deadlineMs`, or an error that an actor returns to its caller.
+   * message that has failed three times, all as `stuck`. A run that misses its `deadlineMs` counts as `failed`.
+   * It does not report any other cancellation, or an error that an actor returns to its caller.
    *
    * @example
    * postgres(pool, { onFailed: ({ error, kind, name }) => Sentry.captureException(error, { tags: { kind, name } }) });

@@ -173,6 +173,8 @@ export class JobStats {
       delayMs,
     });
     const keptMs = kind === 'complete' ? keepMs : kind === 'fail' && keepDeadMax !== 0 ? keepDeadMs : 0;
-    if (kind !== 'retry' && keptMs < REPORTED_MS) this.#meter.tally().discarded++;
+    // A run that has missed its deadline is cancelled, so the problems do not find it among the failed runs.
+    const isCancelled = outcome.kind === 'complete' && outcome.hasFailed === false;
+    if (kind !== 'retry' && (keptMs < REPORTED_MS || isCancelled)) this.#meter.tally().discarded++;
   }
 }

@@ -126,7 +126,7 @@ test('a redriven run gets its event again', () =>
     await append('1', 'first', 'second');
     await expect(runs.result('1')).rejects.toMatchObject({ reason: 'run-failed' });
     isFixed = true;
-    await runs.redrive('1');
+    await runs.redrive('1', { afterUndone: 'keep' });
     expect(await runs.result('1')).toBe('first');
   }));
 

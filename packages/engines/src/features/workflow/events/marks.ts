@@ -9,15 +9,25 @@ import {
   workflowTraitsOf,
 } from '@quorate/patterns/workflow';
 import { fingerprintOf } from '../../../runtime/fingerprint.ts';
-import type { Entry, Message, Note, Origin, RememberedEvents, RunData, SearchNote } from '../storage/format.ts';
+import type {
+  CallEntry,
+  Entry,
+  Message,
+  Note,
+  Origin,
+  RememberedEvents,
+  RunData,
+  SearchNote,
+} from '../storage/format.ts';
 import type { Scan } from './scan.ts';
 import { Topic } from './topic.ts';
 
 /**
  * The limit on the number of topics that a restart passes to the next generation of a run. For each of those topics,
- * the next generation learns which events the `waitFor` calls have already received.
+ * the next generation learns which events the `waitFor` calls have already received. One name, stream and key need two
+ * topics: their own and the shared one.
  */
-const TOPICS_MAX = 500;
+const TOPICS_MAX = 1000;
 /**
  * The limit on the number of taken events whose positions a restart remembers for one topic. An event is taken once a
  * `waitFor` call has received it. Beyond this limit, the restart drops the oldest positions and raises `Topic.floor`
@@ -29,7 +39,7 @@ const TAKEN_MAX = 100;
  * The limit on the number of taken events whose positions a restart remembers for all topics together. The positions of
  * the most recently used topics are kept first.
  */
-const ALL_TAKEN_MAX = 2000;
+const ALL_TAKEN_MAX = 4000;
 const OUTCOMES: readonly string[] = ['done', 'failed', 'abandoned'];
 
 /** A `waitFor` call that has begun to wait. */
@@ -53,6 +63,14 @@ export interface SearchState {
   readonly revisions: Map<string, bigint>;
 }
 
+/** An event that a call has taken, and the place of that outcome among all outcomes. */
+interface Taking {
+  readonly topic: Topic;
+  readonly shared: Topic | undefined;
+  readonly position: number;
+  readonly outcome: number;
+}
+
 export class EventMarks {
   readonly state: SearchState = { origin: undefined, scans: new Map(), revisions: new Map() };
   /** The number of notices that have been read. */
@@ -64,7 +82,7 @@ export class EventMarks {
    * event of a forgotten topic. Undefined if no topic has been forgotten.
    */
   readonly forgottenMs: number | undefined;
-  readonly #data: Pick<RunData, 'token' | 'restart'>;
+  readonly #data: Pick<RunData, 'token' | 'restart' | 'eventsOnce'>;
   /** The topics by their digests, from the least to the most recently used. */
   readonly #topics = new Map<string, Topic>();
   /** The waits that have not ended, by the key of the call. */
@@ -75,10 +93,12 @@ export class EventMarks {
    */
   readonly #announced = new Map<string, number[]>();
   /** The event that each call has taken, by the key of the call. */
-  readonly #takers = new Map<string, { readonly topic: Topic; readonly position: number }>();
+  readonly #takers = new Map<string, Taking>();
+  /** The number of calls that have ended. */
+  #outcomes = 0;
   #redrives = 0;
 
-  constructor(data: Pick<RunData, 'token' | 'restart'>) {
+  constructor(data: Pick<RunData, 'token' | 'restart' | 'eventsOnce'>) {
     this.#data = data;
     this.forgottenMs = data.restart?.events?.forgottenMs;
     for (const [digest, floor, examined, takenAtMs, ...taken] of data.restart?.events?.topics ?? []) {
@@ -99,7 +119,16 @@ export class EventMarks {
   }
 
   topicOf({ name }: WorkflowCallId, { stream, key }: WorkflowEventSource): Topic {
-    const digest = fingerprintOf([name, stream, key]).slice(0, 16);
+    return this.#topic([name, stream, key]);
+  }
+
+  /** Returns the shared topic of a stream and key, or undefined for a run that keeps its names apart. */
+  sharedTopicOf({ stream, key }: WorkflowEventSource): Topic | undefined {
+    return this.#data.eventsOnce === true ? this.#topic([stream, key]) : undefined;
+  }
+
+  #topic(parts: string[]): Topic {
+    const digest = fingerprintOf(parts).slice(0, 16);
     const topic = this.#topics.get(digest) ?? new Topic();
     this.#topics.delete(digest);
     this.#topics.set(digest, topic);
@@ -146,13 +175,24 @@ export class EventMarks {
   /** Tracks which events have been taken. Call it for each entry that is delivered to the workflow function. */
   addEntry(entry: Entry): void {
     if (entry.kind === 'untaken') this.#giveBack(entry.waitFor);
-    if (!('call' in entry) || entry.event?.position === undefined) return;
-    const topic = this.topicOf(entry.call, entry.event);
-    this.#takers.set(workflowCallKey(entry.call), { topic, position: entry.event.position });
-    topic.taken.add(entry.event.position);
-    topic.lastTaken = Math.max(topic.lastTaken, entry.event.position);
-    topic.takenAtMs = entry.atMs;
-    topic.examined = Math.max(topic.examined, entry.event.position);
+    if ('call' in entry && OUTCOMES.includes(entry.kind)) this.#take(entry, ++this.#outcomes);
+  }
+
+  /** Counts the event of a call that a redrive has replaced as taken before all present calls. */
+  addSpent(entry: CallEntry): void {
+    this.#take(entry, 0);
+  }
+
+  #take({ call, event, atMs }: CallEntry, outcome: number): void {
+    if (event?.position === undefined) return;
+    const { position } = event;
+    const topic = this.topicOf(call, event);
+    const shared = this.sharedTopicOf(event);
+    this.#takers.set(workflowCallKey(call), { topic, shared, position, outcome });
+    topic.take(position, atMs);
+    topic.examined = Math.max(topic.examined, position);
+    shared?.take(position, atMs);
+    shared?.takers.getOrInsert(position, new Set()).add(outcome);
   }
 
   /**
@@ -188,11 +228,15 @@ export class EventMarks {
   }
 
   #giveBack(call: string): void {
-    const { topic, position } = this.#takers.get(call)!;
-    topic.taken.delete(position);
-    topic.floor = Math.min(topic.floor, position - 1);
-    topic.lastTaken = topic.taken.values().reduce((max, each) => Math.max(max, each), topic.inherited?.floor ?? 0);
-    for (const [key, scan] of this.state.scans) if (scan.topic === topic) this.state.scans.delete(key);
+    const { topic, shared, position, outcome } = this.#takers.get(call)!;
+    topic.giveBack(position);
+    const takers = shared?.takers.get(position);
+    if (takers?.delete(outcome) === true && takers.size === 0) {
+      shared!.takers.delete(position);
+      shared!.giveBack(position);
+    }
+    for (const [key, scan] of this.state.scans)
+      if (scan.topic === topic || (shared !== undefined && scan.shared === shared)) this.state.scans.delete(key);
   }
 
   #newWait(call: WorkflowCallId, { stream, key }: WorkflowEventSource): Wait {

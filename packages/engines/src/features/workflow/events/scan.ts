@@ -18,6 +18,8 @@ import type { Topic } from './topic.ts';
 /** The size of a scan's first page. It is small, because usually the first event matches. */
 const PAGE_MIN = 16;
 const PAGE_MAX = 512;
+/** How many of the latest skipped events a scan tests, to show the operator a match that it has passed over. */
+const SKIPPED_MAX = 16;
 
 /** The validated arguments of `wf.waitFor()`. */
 export interface EventQuery {
@@ -42,6 +44,8 @@ export interface ScanningRun {
    * latest time at which a call took an event of any topic that was left out. Undefined if no topic was left out.
    */
   readonly forgottenMs: number | undefined;
+  /** The lowest `after` of the scans of this search. None of them needs an event that the run had received by then. */
+  readonly afterMin: number;
   /** The page read that is in flight for each topic. Calls of one topic that need the same page share the read. */
   readonly reads: Map<Topic, { readonly beyond: number; readonly limit: number; readonly page: Promise<Page> }>;
   /** Sends a request to the store, and retries it for as long as a retry can succeed. */
@@ -52,6 +56,12 @@ export class Scan {
   readonly call: WorkflowCallId;
   readonly query: EventQuery;
   readonly topic: Topic;
+  /** The events that calls of any name have taken. Undefined for a run that keeps its names apart. */
+  readonly shared: Topic | undefined;
+  /** The number of outcomes that the function had seen when it made the call. */
+  readonly after: number;
+  /** The position of a match that the scan has skipped, because a call with another name had received it. */
+  passedOver: number | undefined;
   /**
    * The stream's head at the last call of `next()`, if that call found no match up to the head. Otherwise undefined.
    */
@@ -63,9 +73,17 @@ export class Scan {
   /** Whether `#cursor` is known to be past the events from before the run's origin. */
   #isPlaced: boolean;
   #announced = 0;
+  /** The latest positions that the scan has skipped for that reason, and has not tested. */
+  #skipped: number[] = [];
 
-  constructor(call: WorkflowCallId, query: EventQuery, topic: Topic) {
+  constructor(
+    call: WorkflowCallId,
+    query: EventQuery,
+    { topic, shared, after }: Pick<Scan, 'topic' | 'shared' | 'after'>,
+  ) {
     this.call = call;
+    this.shared = shared;
+    this.after = after;
     this.query = query;
     this.topic = topic;
     this.#cursor = topic.floor;
@@ -98,6 +116,11 @@ export class Scan {
       const beyond = Math.max(this.#cursor, snapshot.header.value.trimmed);
       const { positions, events, isLast } = await this.#sharedPage(run, beyond, limit, head);
       for (const position of positions) {
+        if (!topic.taken.has(position) && this.shared?.wasTaken(position, this.after) === true) {
+          this.#skipped = [...this.#skipped.slice(1 - SKIPPED_MAX), position];
+          this.#cursor = position;
+          continue;
+        }
         const event = events.get(position);
         const isCandidate = event?.key === query.key && isAfterOrigin(run.origin, log.name, position, event.timeMs);
         const match = isCandidate ? await this.#test(run, event) : undefined;
@@ -113,14 +136,28 @@ export class Scan {
       this.#cursor = topic.floor = Math.max(this.#cursor, before);
       this.#isPlaced = true;
     }
+    await this.#testSkipped(run);
     this.reached = head;
     return undefined;
+  }
+
+  async #testSkipped(run: ScanningRun): Promise<void> {
+    if (this.#skipped.length === 0) return;
+    const { log } = this.query.source;
+    for (const event of (await run.persist(() => eventsAt(log, this.#skipped))).toReversed()) {
+      const isCandidate =
+        event.key === this.query.key && isAfterOrigin(run.origin, log.name, event.position, event.timeMs);
+      if (!isCandidate || (await this.#test(run, event)) === undefined) continue;
+      this.passedOver = event.position;
+      break;
+    }
+    this.#skipped = [];
   }
 
   #sharedPage(run: ScanningRun, beyond: number, limit: number, head: number): Promise<Page> {
     const read = run.reads.get(this.topic);
     if (read?.beyond === beyond && read.limit === limit) return read.page;
-    const page = run.persist(() => this.#page(beyond, limit, head)).finally(() => run.reads.delete(this.topic));
+    const page = run.persist(() => this.#page(run, beyond, limit, head)).finally(() => run.reads.delete(this.topic));
     run.reads.set(this.topic, { beyond, limit, page });
     return page;
   }
@@ -129,11 +166,13 @@ export class Scan {
    * Returns the positions of up to `limit` events that have the query's key, after position `beyond` and up to `head`.
    * It also reads those events, except the ones that a call has already taken.
    */
-  async #page(beyond: number, limit: number, head: number): Promise<Page> {
+  async #page({ afterMin }: ScanningRun, beyond: number, limit: number, head: number): Promise<Page> {
     const { source, key } = this.query;
     const found = await positionsOfKey(source.log, { key, beyond, isReversed: false, limit });
     const known = found.filter((position) => position <= head);
-    const wanted = known.filter((position) => !this.topic.taken.has(position));
+    const wanted = known.filter(
+      (position) => !this.topic.taken.has(position) && !this.shared?.wasTaken(position, afterMin),
+    );
     const read = await eventsAt(source.log, wanted);
     if (read.some(({ position }, at) => position !== wanted[at]) || (read.length === 0 && wanted.length > 0))
       throw new EngineError('unavailable', `events of stream ${source.log.name} are being deleted`);
@@ -180,7 +219,7 @@ export class Scan {
     } catch (error) {
       return defect(`has a when that threw for ${subject}`, error);
     }
-    if (atMs <= forgottenMs && this.topic.inherited === undefined)
+    if (atMs <= forgottenMs && (this.shared ?? this.topic).inherited === undefined)
       return defect(`may have got ${subject} before: the run has waited for too many keys since. Start a new run`);
     try {
       return { position, atMs, value: storable('the event', { ...event }) };

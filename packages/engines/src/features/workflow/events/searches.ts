@@ -81,7 +81,7 @@ export class EventSearches {
     const scans = calls.map((call) => this.#scanOf(call));
     for (const [log, own] of Map.groupBy(scans, ({ query }) => query.source.log)) {
       const matches = await this.#searchIn(log, own);
-      for (const scan of own) this.#host.kernel.events.searched(scan.call, matches.get(scan), asOfMs);
+      for (const scan of own) this.#host.kernel.events.searched(scan.call, matches.get(scan), asOfMs, scan.passedOver);
     }
     // Notices have arrived during the search, perhaps for events that it missed. Make the kernel search again.
     if (journal.events.notices > notices) this.#host.kernel.events.doubt();
@@ -105,8 +105,11 @@ export class EventSearches {
 
   #scanOf(call: WorkflowCallId): Scan {
     const query = this.#host.taskOf(call).events!;
-    const topic = this.#run.journal.events.topicOf(call, { stream: query.source.log.name, key: query.key });
-    return this.#state.scans.getOrInsertComputed(workflowCallKey(call), () => new Scan(call, query, topic));
+    const { events: marks } = this.#run.journal;
+    const source = { stream: query.source.log.name, key: query.key };
+    const { after } = this.#host.kernel.order.get(call)!;
+    const known = { topic: marks.topicOf(call, source), shared: marks.sharedTopicOf(source), after };
+    return this.#state.scans.getOrInsertComputed(workflowCallKey(call), () => new Scan(call, query, known));
   }
 
   async #searchIn(log: Log<unknown>, scans: readonly Scan[]): Promise<Map<Scan, Match | undefined>> {
@@ -121,6 +124,7 @@ export class EventSearches {
     const run: ScanningRun = {
       origin,
       forgottenMs: marks.forgottenMs,
+      afterMin: scans.reduce((min, { after }) => Math.min(min, after), Number.POSITIVE_INFINITY),
       reads: new Map(),
       persist: (send) => journal.persist(send),
     };
@@ -213,8 +217,8 @@ export class EventSearches {
    * Whether the stream has been deleted or lost since the run last searched it for this topic. A stream that is created
    * again can be recognised, because it has none of its former consumer groups and numbers its events from 1.
    */
-  async #isReplaced({ topic, query }: Scan, wait: Wait | undefined, snapshot: Snapshot): Promise<boolean> {
-    if (topic.lastTaken > snapshot.state.head) return true;
+  async #isReplaced({ topic, shared, query }: Scan, wait: Wait | undefined, snapshot: Snapshot): Promise<boolean> {
+    if (Math.max(topic.lastTaken, shared?.lastTaken ?? 0) > snapshot.state.head) return true;
     const isSameGroup = wait?.coverage?.epoch === snapshot.group(this.#options.wakers.group)?.epoch;
     if (wait?.coverage === undefined || isSameGroup || topic.examinedAtMs === undefined) return false;
     // The check below concludes that the stream is new if its oldest event is newer than the last search

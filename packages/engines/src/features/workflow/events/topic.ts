@@ -1,6 +1,9 @@
 import type { SearchNote } from '../storage/format.ts';
 
-/** The state that a run's `waitFor` calls share if they have the same name, stream and key. */
+/**
+ * The state that a run's `waitFor` calls share if they have the same name, stream and key. Each stream and key also has
+ * a shared topic, which holds the events that calls of any name have taken.
+ */
 export class Topic {
   /** The positions of the events that the calls have taken. */
   readonly taken: Set<number> = new Set();
@@ -24,4 +27,25 @@ export class Topic {
   lost: SearchNote['lost'];
   /** The stream position up to which an operator has accepted the loss of events, by redriving the run. */
   accepted = 0;
+  /** Only for a shared topic: for each event that this generation has taken, the outcome numbers of its takers. */
+  readonly takers: Map<number, Set<number>> = new Map();
+
+  /** Only for a shared topic: whether the run had received an event when its function had seen `after` outcomes. */
+  wasTaken(position: number, after: number): boolean {
+    const takers = this.takers.get(position);
+    if (takers !== undefined) return takers.values().some((outcome) => outcome <= after);
+    return this.taken.has(position) || position <= this.floor;
+  }
+
+  take(position: number, atMs: number): void {
+    this.taken.add(position);
+    this.lastTaken = Math.max(this.lastTaken, position);
+    this.takenAtMs = atMs;
+  }
+
+  giveBack(position: number): void {
+    this.taken.delete(position);
+    this.floor = Math.min(this.floor, position - 1);
+    this.lastTaken = this.taken.values().reduce((max, each) => Math.max(max, each), this.inherited?.floor ?? 0);
+  }
 }

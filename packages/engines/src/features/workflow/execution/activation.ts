@@ -17,6 +17,7 @@ import { OutputWriter } from '../output/writer.ts';
 import type { WorkflowFunction } from '../scope.ts';
 import type { CallEntry, Entry, RunData } from '../storage/format.ts';
 import { type RunStore, RunStores } from '../storage/run-store.ts';
+import { unknownPatchOutcome } from '../versions/unknown-patch.ts';
 import { Children } from './children/children.ts';
 import { checkParent, earlyRelease } from './children/family-writes.ts';
 import { type Effect, type ExecutingRun, executeEffects } from './effects.ts';
@@ -87,6 +88,7 @@ export class Activation implements ExecutingRun {
    * the function is being replayed, so the loop does not save its progress.
    */
   #hasCaughtUp = false;
+  #hasUnknownPatch = false;
   #gate: StepGate | undefined;
   #output: OutputWriter | undefined;
   #ownSearches: EventSearches | undefined;
@@ -165,6 +167,7 @@ export class Activation implements ExecutingRun {
       await context.serverClock.refresh();
       const isResumed = await this.#resume();
       if (!isResumed) await this.#load();
+      this.kernel.markEarlier();
       if (this.journal.follows.journal === 0) this.#claim.recordWait();
       if (this.journal.usage > 1) return oversizedOutcome(this);
       if (this.data.parent !== undefined) {
@@ -179,9 +182,10 @@ export class Activation implements ExecutingRun {
       this.progress.onChange = () => this.#saveProgress();
       if (this.journal.events.ended.length > 0) this.#searches.removeLeftovers(this.#claim.job.crashes > 0);
       if (isResumed) this.kernel.unblock();
+      if (isResumed && this.#claim.job.crashes > 0) this.progress.repeat();
       if (!isResumed) await startFunction(this, this.host, run, this.#claim.job.crashes > 0);
       const outcome = await this.#loop();
-      this.#claim.history.setRetried(this.#nowMs, this.journal.summary.retriedError);
+      if (!this.#hasUnknownPatch) this.#claim.history.setRetried(this.#nowMs, this.journal.summary.retriedError);
       if (this.#output !== undefined)
         await this.#output.close(
           this.kernel.end?.kind === 'failed' || this.journal.messages.cancellation !== undefined,
@@ -312,10 +316,11 @@ export class Activation implements ExecutingRun {
 
   #advance(progress: WorkflowProgress<ErrorDetails>, isIdle: boolean): Next {
     if (progress.kind === 'stuck') return progress.isPause ? this.#paused(progress) : this.stuck(progress);
-    if (this.#repeats && isIdle && this.journal.hasWritten) return RELEASE;
     const deliveries = progress.kind === 'effects' ? progress.effects.filter(isDelivery) : [];
     this.#hasCaughtUp ||= deliveries.length === 0;
     if (this.#hasCaughtUp) this.#saveProgress();
+    // The function gets a new outcome first. Otherwise it would see every outcome only with `wf.isReplaying`.
+    if (this.#repeats && isIdle && this.journal.hasWritten && deliveries.length === 0) return RELEASE;
     if (progress.kind === 'finished') return isIdle ? this.#finish(progress) : this.#waitUntil(undefined);
     if (deliveries.length > 0) return this.#deliver(deliveries);
     checkLimits(this);
@@ -403,6 +408,8 @@ export class Activation implements ExecutingRun {
   }
 
   stuck(defect: Defect): QueueOutcome {
+    this.#hasUnknownPatch = defect.unknownPatch !== undefined;
+    if (this.#hasUnknownPatch) return unknownPatchOutcome(this, this.#claim, defect);
     return { ...stuckOutcome(this, defect), follows: this.journal?.follows };
   }
 }

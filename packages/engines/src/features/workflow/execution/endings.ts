@@ -9,6 +9,7 @@ import { errorDetailsOf, errorFromDetails } from '../../../runtime/errors/error-
 import { Operation } from '../../../runtime/tracing/operation.ts';
 import { FINAL_ERROR, STORED_ERROR, type WithFinalError } from '../../queue/worker/hooks.ts';
 import { VALUE_MAX_BYTES as JOB_MAX_BYTES } from '../../queue-jobs/new-jobs.ts';
+import { isMissedDeadline, warnOfMissedDeadline } from '../deadline.ts';
 import { failureText, type Outcome, type RunFailure, stuckText } from '../storage/format.ts';
 import { type Defect, describeDefect, type FunctionHost } from './function/function-host.ts';
 import { detailsOfThrown, originalOf } from './function/original-errors.ts';
@@ -35,8 +36,9 @@ export function finishedOutcome(
   { outcome, isCancelled }: { readonly outcome: Outcome; readonly isCancelled: boolean },
 ): QueueOutcome & { readonly kind: 'complete' } & WithFinalError {
   const error = outcome.kind === 'failed' ? outcome.error : undefined;
+  const isFailure = error !== undefined && (!isCancelled || isMissedDeadline(error));
   if (END.isObserved) {
-    const call = { engine: context.backend.name, name, id, isInterrupted: isCancelled };
+    const call = { engine: context.backend.name, name, id, isInterrupted: isCancelled && !isFailure };
     END.begin(call)(error && errorFromDetails(error));
   }
   if (outcome.kind === 'done')
@@ -48,11 +50,10 @@ export function finishedOutcome(
       error,
       work: context.hooks.fieldsOf(describe(), 'failed'),
     });
-  }
+  } else if (isFailure) warnOfMissedDeadline(context, describe(), outcome.error);
   const failure: RunFailure = { state: isCancelled ? 'cancelled' : 'failed', error: outcome.error };
   const ended = { kind: 'complete', result: failureText(context.values, failure), isAbandoned: true } as const;
-  if (isCancelled) return { ...ended, hasFailed: false };
-  return { ...ended, hasFailed: true, [FINAL_ERROR]: originalOf(outcome.error) };
+  return { ...ended, hasFailed: !isCancelled, ...(isFailure && { [FINAL_ERROR]: originalOf(outcome.error) }) };
 }
 
 export function stuckOutcome(
@@ -88,7 +89,11 @@ export function postponedOutcome(
     error,
     work: context.hooks.fieldsOf(describe()),
   });
-  const waitedMs = context.serverClock.now() - (journal.progressAtMs ?? Number.POSITIVE_INFINITY);
+  return postponement(journal, context.serverClock.now() - (journal.progressAtMs ?? Number.POSITIVE_INFINITY));
+}
+
+/** Returns the outcome that releases a run without using an attempt. The delay grows with the time already waited. */
+export function postponement(journal: Journal, waitedMs: number): QueueOutcome {
   const delayMs = Math.ceil(Math.min(Math.max(POSTPONED_MIN_MS, waitedMs / 4), POSTPONED_MAX_MS));
   return { kind: 'release', delayMs, yieldsSlot: true, follows: journal.follows };
 }

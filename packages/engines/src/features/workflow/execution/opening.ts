@@ -58,7 +58,7 @@ export async function startFunction(
     });
     journal.continued.origins.clear();
   }
-  await host.start(run, { ...opening, earlier: journal.earlier });
+  await host.start(run, opening);
 }
 
 /**

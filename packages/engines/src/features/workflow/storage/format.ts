@@ -118,7 +118,7 @@ export interface SearchNote {
 /** Which events the `waitFor` calls of earlier generations have received, so that no event is received twice. */
 export interface RememberedEvents {
   /**
-   * One item for each combination of call name, stream and key. `digest` identifies the combination. The other elements
+   * One item for each combination of call name, stream and key, and one for each stream and key. `digest` identifies the combination. The other elements
    * are the fields of `Topic` in events/topic.ts, except that `taken` lists only positions above `floor`.
    */
   readonly topics: readonly (readonly [
@@ -319,6 +319,11 @@ export interface RunData {
   readonly token?: string | undefined;
   /** Set if the run has a `key` whose runs execute one at a time. */
   readonly isOrdered?: true | undefined;
+  /**
+   * Set if a `waitFor` skips the events that calls with other names had received before it. Earlier releases omitted it,
+   * and their runs skip only the events of calls with the same name.
+   */
+  readonly eventsOnce?: true | undefined;
   /** The run's tags, omitted if it has none. */
   readonly tags?: readonly string[] | undefined;
   /** Set for a child run: its parent, and the parent's `wf.child()` call that started it. */
@@ -381,6 +386,7 @@ export function runJob(
     format: FORMAT,
     ...run,
     token: run.token ?? randomId(env),
+    eventsOnce: true,
     tags: checkTags(tags),
     ...(isOrdered && { isOrdered }),
     ...(atMs !== undefined && { origin: { atMs } }),

@@ -116,6 +116,7 @@ export function nextRunText(
     // Keep the earlier run's token. The storage key of a reply derives from the token, and a repeated `request()` must
     // find its earlier reply. Steps still get new idempotency keys, because `restart.epoch` changes.
     token: before.token ?? id,
+    eventsOnce: true,
     isOrdered: before.isOrdered,
     tags: before.tags,
     origin,

@@ -38,6 +38,43 @@ test('a run takes the changed code unless it had got past it, in every replay', 
     expect((await orders.replay(ids)).mismatches).toEqual([]);
   }));
 
+test('a worker leaves a run with a patch that it does not know to others, and the run is stuck after an hour', () =>
+  simulated(async ({ open, pass }) => {
+    const [patched, old] = [true, false].map((isChanged) => open().shared.workflow('orders', orderOf(isChanged)));
+    const deploy = async (orders: typeof old, ms: number): Promise<string[]> => {
+      const worker = orders!.work({ pollMs: 60_000 });
+      await pass(ms);
+      await worker.stop();
+      return Promise.all(['a', 'b'].map(async (id) => (await orders!.get(id))!.state));
+    };
+    for (const id of 'ab') await patched!.start(id).then(() => patched!.signal(id, 'payment'));
+    await deploy(patched, 1000);
+    for (const id of 'ab') await old!.signal(id, 'other');
+    expect(await deploy(old, 3_000_000)).toEqual(['waiting', 'waiting']);
+    expect((await old!.get('a'))!.retrying!.message).toContain("the patch 'fraud'");
+    await old!.signal('a', 'packed');
+    expect(await deploy(patched, 120_000)).toEqual(['completed', 'waiting']);
+    // A worker that knows the patch has had the run, so the hour begins again.
+    await old!.signal('b', 'packed');
+    expect(await deploy(old, 3_500_000)).toEqual(['completed', 'waiting']);
+    expect(await deploy(old, 200_000)).toEqual(['completed', 'stuck']);
+    expect((await old!.get('b'))!.error).toMatch(/does not match the code.*the patch 'fraud'/);
+    await old!.redrive('b');
+    expect(await deploy(old, 10_000)).toEqual(['completed', 'waiting']);
+    expect(await deploy(patched, 120_000)).toEqual(['completed', 'completed']);
+  }));
+
+test('a mismatch after a patch that the function has asked for makes the run stuck immediately', () =>
+  simulated(async ({ shared }) => {
+    const define = (name: string) => shared.workflow('orders', async (wf) => wf.patched('fraud') && wf.receive(name));
+    await define('payment').start('a');
+    await define('payment').work().stopWhenEmpty();
+    const orders = define('renamed');
+    orders.work();
+    await orders.signal('a', 'payment');
+    await expect(orders.result('a')).rejects.toMatchObject({ reason: 'run-stuck' });
+  }));
+
 test('a patch can be removed once no run has passed it without the change, and spares completed runs', () =>
   simulated(async ({ shared }) => {
     const define = (isPatched: (wf: WorkflowScope) => boolean) =>

@@ -30,7 +30,6 @@ import { withRaces, wrapRaces } from '../promises/race-watch.ts';
 import { markThrown, PromiseOwner, watchPromises } from '../promises/rejections.ts';
 import { CallOrder, RECEIVE_ADVICE } from '../promises/traced-runs.ts';
 import { CallErrors } from './causes.ts';
-import type { EarlierCalls } from './earlier-calls.ts';
 import type { CallObserver } from './kept-places.ts';
 import { copyToThrow, detailsOfThrown } from './original-errors.ts';
 import { randomOf } from './random.ts';
@@ -87,11 +86,6 @@ export interface Opening {
   readonly hasCrashed: boolean;
   readonly id: string;
   readonly input: unknown;
-  /**
-   * The calls that earlier claims have recorded, for `wf.isReplaying`. Undefined for `FunctionHost.replay()`, which
-   * starts no work.
-   */
-  readonly earlier?: EarlierCalls;
   /** Returns the seed for `wf.random()`. */
   seed(): string;
 }
@@ -116,7 +110,7 @@ const captureContext = (): Task['inContext'] => inThisAsyncContext((run) => run(
 
 /**
  * The number of turns in progress in this process. Turns of different runs can overlap. The first turn to begin
- * installs the promise hooks, and wraps `Promise.race` and `Promise.any`. The last turn to end undoes both.
+ * installs the promise hooks, and wraps the combinators of `Promise`. The last turn to end undoes both.
  */
 let turns = 0;
 let unwatch = ignore;
@@ -172,8 +166,8 @@ export class FunctionHost implements ScopeTarget {
   #end: { readonly outcome: Outcome; readonly defect?: Defect | undefined } | undefined;
   readonly #races = (): WorkflowReplay['races'] | undefined => (this.#isInTurn ? this.kernel.races : undefined);
   #isInTurn = false;
-  #isTurnRepeated = false;
-  #earlier: EarlierCalls | undefined;
+  /** Set by `replay()`, which starts no work. */
+  #isOnlyReplay = false;
   #order: CallOrder | undefined;
 
   /** @param check Throws if a task cannot be performed, for example a transaction on a backend without transactions. */
@@ -189,13 +183,12 @@ export class FunctionHost implements ScopeTarget {
   }
 
   get isReplaying(): boolean {
-    return this.#isInTurn && this.#isTurnRepeated;
+    return this.#isInTurn && (this.#isOnlyReplay || this.kernel.isRepeating);
   }
 
   start(run: WorkflowFunction<never, unknown, unknown>, opening: Opening): Promise<void> {
     const { format, acceptsNewOrder, hasCrashed, id, input, seed } = opening;
     this.#seed = seed;
-    this.#earlier = opening.earlier;
     if (format < 3 && !acceptsNewOrder) this.kernel.orderAdvice = RECEIVE_ADVICE;
     if (format === 2 && !acceptsNewOrder)
       this.#order = new CallOrder(this.kernel, !this.kernel.isReplaying && !hasCrashed);
@@ -224,6 +217,7 @@ export class FunctionHost implements ScopeTarget {
     opening: Opening,
     entries: readonly Entry[],
   ): Promise<Defect | undefined> {
+    this.#isOnlyReplay = true;
     this.kernel.recorded(entries);
     await this.start(run, opening);
     for (;;) {
@@ -331,7 +325,6 @@ export class FunctionHost implements ScopeTarget {
       isCleanup,
       isCancelled: branch?.isCancelled,
     });
-    this.#earlier?.made(id);
     if (this.observer !== undefined) this.#orRefuse(`wf.${type}()`, () => this.observer!(id, this.#lastEnded));
     const { promise, resolve, reject } = Promise.withResolvers<unknown>();
     let isAwaited = true;
@@ -363,7 +356,8 @@ export class FunctionHost implements ScopeTarget {
     this.#pending.delete(key);
     this.#lastEnded = delivery.call;
     branch?.delete(pending);
-    if (delivery.kind === 'deliver' && 'hasReported' in delivery.outcome) this.progress.discard();
+    if (delivery.kind === 'deliver' && 'hasReported' in delivery.outcome && this.kernel.isRepeating)
+      this.progress.discard();
     if (task.replyTo !== undefined && delivery.kind === 'deliver' && delivery.outcome.kind === 'done')
       this.replied.add(task.replyTo);
     if (task.compensate !== undefined) this.#undoable.set(key, task);
@@ -391,7 +385,6 @@ export class FunctionHost implements ScopeTarget {
     if (turns++ === 0) [unwatch, unwrap] = [watchPromises(), wrapRaces(followMember)];
     this.#order?.beginTurn();
     this.#isInTurn = true;
-    this.#isTurnRepeated = this.#earlier?.beginTurn() ?? true;
     try {
       this.#orRefuse('the worker', checkPromise);
       this.#owner.run(begin);

@@ -17,7 +17,6 @@ import type { Reply } from '../../storage/replies.ts';
 import { relayCommitted } from '../../storage/signal-relay.ts';
 import { LostSenders } from '../children/lost-senders.ts';
 import type { ClaimedRun } from '../claimed-run.ts';
-import { EarlierCalls } from '../function/earlier-calls.ts';
 import { WrittenErrors } from '../function/original-errors.ts';
 import { Messages } from '../messages.ts';
 import { JournalSummary } from './journal-summary.ts';
@@ -68,7 +67,6 @@ export class JournalReader {
   protected readonly inboxState: ListState;
   readonly #announced = new Set<string>();
   readonly summary: JournalSummary = new JournalSummary();
-  readonly earlier: EarlierCalls = new EarlierCalls();
   protected readonly errors: WrittenErrors = new WrittenErrors();
   protected readonly waits: OpenWaits = new OpenWaits();
   /**
@@ -199,7 +197,6 @@ export class JournalReader {
       this.messages.unread.addEntry(entry);
       this.waits.add(entry);
       this.errors.read(entry);
-      this.earlier.add(entry);
       this.events.addEntry(entry);
       this.lostSenders.addEntry(entry);
       if (entry.kind === 'begun') this.begun = entry;

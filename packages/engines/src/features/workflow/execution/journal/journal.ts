@@ -233,7 +233,7 @@ export class Journal extends JournalReader {
   /** Counts the signal or the event of a call that a redrive has replaced as received. */
   #withhold(entry: CallEntry): void {
     this.messages.unread.addEntry(entry);
-    this.events.addEntry(entry);
+    this.events.addSpent(entry);
     if (entry.message !== undefined) this.kernel.withhold(entry.message);
   }
 

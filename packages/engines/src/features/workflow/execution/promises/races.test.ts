@@ -75,6 +75,10 @@ test.each<[string, Lose]>([
     'a failed Promise.all',
     (wf) => Promise.all([payment(wf), wf.step('a', () => Promise.reject(permanent('no')))]).catch(() => {}),
   ],
+  [
+    'a failed Promise.all in an async function',
+    (wf) => Promise.all([paid(wf), wf.step('a', () => Promise.reject(permanent('no')))]).catch(() => {}),
+  ],
   ['wf.race()', (wf) => wf.race([payment(wf).then(String), wait(wf)])],
   ['wf.race() in then()', (wf) => wf.race([wf.sleep('ask', 1).then(() => payment(wf)), slowly])],
   ['wf.race() in a function', (wf) => wf.race([paid, slowly])],
@@ -428,17 +432,6 @@ test('a loser that ignores its signal, or a child without a worker, delays the r
     child.work();
     await expect(child.result('quotes/1/c')).rejects.toMatchObject({ reason: 'run-cancelled' });
     expect(warnings).toEqual([]);
-  }));
-
-test('a step that is not awaited is cancelled, and reported', () =>
-  simulated(async ({ shared, warnings }) => {
-    let attempts = 0;
-    const orders = shared.workflow('orders', async (wf) => void wf.step('send receipt', () => attempts++));
-    orders.work();
-    await orders.start('1');
-    await orders.result('1');
-    expect([attempts, (await orders.get('1'))?.steps[0]?.state]).toEqual([0, 'abandoned']);
-    expect(warnings).toEqual([expect.stringContaining('without awaiting step "send receipt"')]);
   }));
 
 test('a function resumes in the same order as with plain promises, and leaves the built-in Promise in place', () =>
