@@ -9,16 +9,8 @@ import {
   workflowTraitsOf,
 } from '@quorate/patterns/workflow';
 import { fingerprintOf } from '../../../runtime/fingerprint.ts';
-import type {
-  CallEntry,
-  Entry,
-  Message,
-  Note,
-  Origin,
-  RememberedEvents,
-  RunData,
-  SearchNote,
-} from '../storage/format.ts';
+import type { CallEntry, Entry, Message, Note, Origin, RunData } from '../storage/format.ts';
+import type { RememberedEvents, SearchNote } from './format.ts';
 import type { Scan } from './scan.ts';
 import { Topic } from './topic.ts';
 
