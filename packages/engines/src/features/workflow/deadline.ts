@@ -32,7 +32,11 @@ export function deadlineError(workflow: string, id: string, ms: number): ErrorDe
 /** Whether this error of a cancelled run is that of its deadline. Such a run is reported as a failure. */
 export const isMissedDeadline = (error: ErrorDetails): boolean => error.fields?.['reason'] === MISSED;
 
-export function warnOfMissedDeadline({ warnings, hooks }: Context<unknown>, run: StoredWork, error: ErrorDetails): void {
+export function warnOfMissedDeadline(
+  { warnings, hooks }: Context<unknown>,
+  run: StoredWork,
+  error: ErrorDetails,
+): void {
   const work = hooks.fieldsOf(run, 'failed');
   warnings.once('QUORATE_WORKFLOW', error.message, { key: `deadline ${run.name}`, error, work });
 }

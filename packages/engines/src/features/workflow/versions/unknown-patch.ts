@@ -34,6 +34,9 @@ export function unknownPatchOutcome(
   const message = `it waits for a worker whose code asks for ${patch}: ${describeDefect(defect)}`;
   history.setRetried(sinceMs, { name: 'Error', code: CODE, message });
   const warning = `run ${run.id} of workflow ${name} is left to other workers, because ${message}`;
-  context.warnings.once('QUORATE_WORKFLOW', warning, { key: `patch ${name} ${defect.unknownPatch}`, work: context.hooks.fieldsOf(run.describe()) });
+  context.warnings.once('QUORATE_WORKFLOW', warning, {
+    key: `patch ${name} ${defect.unknownPatch}`,
+    work: context.hooks.fieldsOf(run.describe()),
+  });
   return postponement(run.journal, nowMs - sinceMs);
 }
