@@ -53,7 +53,7 @@ test('recover turns one survivor of three into a new cluster that rejects old me
   expect((await client.range({ prefix: 'k' })).count).toBe(50);
   expect(await client.get('in-doubt')).toMatchObject({ modRevision: 102 });
   expect((await client.get('k7', { revision: 50 }))?.modRevision).toBe(9);
-  expect((await client.put('leased', 'yes', { lease })).revision).toBe(103);
+  expect((await client.put('leased', 'yes', { lease })).revision).toBeGreaterThan(10 ** 15);
 
   cluster.spawn(back);
   await until('the old member is refused', () => /but the caller belongs to cluster/.test(back.output));

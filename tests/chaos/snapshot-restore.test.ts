@@ -111,7 +111,7 @@ describe('quorate snapshot restore', () => {
       expect(new TextDecoder().decode(value)).toBe(String(i < 50 ? i + 250 : i));
     }
     expect((await client.get('k7', { revision: 100 }))?.modRevision).toBe(9);
-    expect((await client.put('leased', 'again', { lease })).revision).toBe(304);
+    expect((await client.put('leased', 'again', { lease })).revision).toBeGreaterThan(10 ** 15);
     expect((await client.cluster.members()).map(({ name }) => name).sort()).toEqual(['n1', 'n2', 'n3']);
 
     const [port] = await freePorts(1);

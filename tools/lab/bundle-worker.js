@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
+import { partsOf } from '../../packages/scenarios/src/mutants/mutation.ts';
 import { mutated } from './mutations.js';
 import { rulesWithSwitches } from './rules.js';
 
@@ -77,7 +78,7 @@ export async function bundleWorker(mutant) {
     format: 'esm',
     supported: OWN_PROMISES,
     banner: { js: `${promises.outputFiles[0]?.text}const Promise=QueuedPromises.QueuedPromise;` },
-    plugins: [mutant === undefined ? rulesWithSwitches() : mutated([mutant])],
+    plugins: [mutant === undefined ? rulesWithSwitches() : mutated(partsOf(mutant))],
     write: false,
   });
   return worker.outputFiles[0]?.text ?? '';

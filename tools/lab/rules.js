@@ -4,17 +4,18 @@
  */
 import { RULE_NAMES, SWITCH } from '../../packages/lab/src/link/raft-rules.ts';
 import { mutants } from '../../packages/scenarios/src/mutants/mutants.ts';
+import { partsOf } from '../../packages/scenarios/src/mutants/mutation.ts';
 import { mutated } from './mutations.js';
 
-/** @import { Mutant } from '../../packages/scenarios/src/mutants/mutant.ts' */
+/** @import { Mutation } from '../../packages/scenarios/src/mutants/mutation.ts' */
 
 /** @returns {import('esbuild').Plugin} */
 export function rulesWithSwitches() {
   return mutated(
-    RULE_NAMES.map((rule) => {
+    RULE_NAMES.flatMap((rule) => {
       const mutant = mutants.find(({ name }) => name === rule);
       if (mutant === undefined) throw new Error(`no mutant is named after the rule ${rule}`);
-      return { ...mutant, replace: withSwitch(mutant) };
+      return partsOf(mutant).map((part) => ({ ...part, replace: withSwitch(part) }));
     }),
   );
 }
@@ -23,7 +24,7 @@ export function rulesWithSwitches() {
  * Returns code that chooses between the original and the mutant at run time. After any shared leading lines, both must
  * be complete statements.
  *
- * @param {Mutant} mutant
+ * @param {Mutation} mutation
  */
 function withSwitch({ name, find, replace }) {
   const [kept, broken] = [find.split('\n'), replace.split('\n')];

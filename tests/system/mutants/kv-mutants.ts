@@ -91,8 +91,8 @@ export const kvMutants: readonly KvMutant[] = [
   {
     name: 'the oracle forgets its bound in an election',
     file: 'cluster/src/ranges/directory/directory-leader.ts',
-    find: 'boundMs: machine.boundMs',
-    replace: 'boundMs: 0',
+    find: 'Math.max(machine.boundMs,',
+    replace: 'Math.max(0,',
     run: aimed(['kill', 'clock'], {}, 6),
   },
   {

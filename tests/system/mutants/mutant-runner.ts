@@ -3,18 +3,15 @@ import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { applyMutation, type Mutation, type Plan } from '@quorate/scenarios/mutants';
+import { applyMutation, type Mutation, type Plan, partsOf } from '@quorate/scenarios/mutants';
 
 const ROOT = join(import.meta.dirname, '../../..');
 const OUTPUT_BYTES_MAX = 64 * 1024 * 1024;
 /** Last-resort timeout for a hanging child process. The tests have their own, shorter timeouts. */
 const TRIAL_MS_MAX = 600_000;
 
-/** A module URL and the source text to load in its place. */
-export interface Change {
-  readonly url: string;
-  readonly source: string;
-}
+/** The source text to load in place of each changed module, by its URL. */
+export type Change = Readonly<Record<string, string>>;
 
 export interface Finding {
   readonly seed: string;
@@ -36,7 +33,7 @@ import { registerHooks } from 'node:module';
 const { change, input } = JSON.parse(readFileSync(0, 'utf8'));
 registerHooks({
   load: (url, context, next) =>
-    url === change?.url ? { format: 'module-typescript', source: change.source, shortCircuit: true } : next(url, context),
+    change?.[url] ? { format: 'module-typescript', source: change[url], shortCircuit: true } : next(url, context),
 });
 `;
 
@@ -55,10 +52,13 @@ for (const plan of plans) {
 console.log(JSON.stringify({ runs }));
 `;
 
-/** Builds the mutated module. Throws unless each `find` text matches exactly once. */
+/** Builds the mutated modules. Throws unless each `find` text matches exactly once. */
 export function changeOf(mutation: Mutation): Change {
-  const path = join(ROOT, 'packages', mutation.file);
-  return { url: pathToFileURL(path).href, source: applyMutation(readFileSync(path, 'utf8'), mutation) };
+  const modules = partsOf(mutation).map((part) => {
+    const path = join(ROOT, 'packages', part.file);
+    return [pathToFileURL(path).href, applyMutation(readFileSync(path, 'utf8'), part)];
+  });
+  return Object.fromEntries(modules);
 }
 
 /** Runs the plans in order until one finds a violation. The trace of the last run is written to the file `trace`. */

@@ -19,7 +19,7 @@ const MUTATIONS: readonly Mutation[] = [
 ];
 
 test.each(MUTATIONS)('the mutant matches its file exactly once, and the result parses: $name', (mutation) => {
-  expect(() => stripTypeScriptTypes(changeOf(mutation).source)).not.toThrow();
+  expect(() => Object.values(changeOf(mutation)).map((source) => stripTypeScriptTypes(source))).not.toThrow();
 });
 
 test.each([

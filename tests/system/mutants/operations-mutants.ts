@@ -4,6 +4,7 @@ import type { Procedure } from '@quorate/scenarios/operations';
 
 export interface OperationsMutant extends Mutation {
   readonly check: string;
+  /** Without any, only the steps that the manual forbids are taken. */
   readonly procedures: readonly Procedure[];
 }
 
@@ -24,5 +25,29 @@ export const operationsMutants: readonly OperationsMutant[] = [
     // A range that has lost its majority never becomes ready again.
     check: 'liveness',
     procedures: ['replace disks'],
+  },
+  {
+    name: 'every founding of a cluster has the same history id',
+    file: 'cluster/src/raft/histories/group-history.ts',
+    find: 'random.below(IDS)',
+    replace: '0',
+    check: 'one-history',
+    procedures: [],
+  },
+  {
+    name: 'a restored cluster continues at the revision of its backup',
+    file: 'cluster/src/core/machine/snapshots/snapshot-copies.ts',
+    find: 'hasOpenGap: true',
+    replace: 'hasOpenGap: false',
+    check: 'rising-numbers',
+    procedures: [],
+  },
+  {
+    name: 'the timestamps of a restored cluster continue at the wall clock',
+    file: 'cluster/src/ranges/time/oracle.ts',
+    find: 'wallMsOf(clock) + LEAD_MS_MAX',
+    replace: 'wallMsOf(clock)',
+    check: 'rising-numbers',
+    procedures: [],
   },
 ];

@@ -118,7 +118,7 @@ function raftMessages(input) {
 /** @param {readonly any[]} messages */
 function raftFrame(messages) {
   const frame = new wire.RaftFrame(new wire.EntryEncoder());
-  for (const { group, message } of messages) frame.add(group, message);
+  for (const { group, message, history } of messages) frame.add(group, message, history);
   return joined(frame.take());
 }
 

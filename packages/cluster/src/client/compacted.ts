@@ -1,5 +1,7 @@
 import { CompactedError, CoreError } from '../protocol/errors.ts';
 import type { TxnOperation } from '../protocol/requests.ts';
+import { firstKeptFrom } from '../protocol/revision-gaps.ts';
+import type { CoreStatus } from '../protocol/statuses.ts';
 
 /**
  * Turns a `compacted` rejection into a {@link CompactedError} that names the oldest available revision.
@@ -10,14 +12,15 @@ import type { TxnOperation } from '../protocol/requests.ts';
 export async function withCompactRevision<T>(
   answer: Promise<T>,
   revision: number,
-  status: () => Promise<{ readonly compactRevision: number }>,
+  status: () => Promise<Pick<CoreStatus, 'compactRevision' | 'revisionGaps'>>,
 ): Promise<T> {
   try {
     return await answer;
   } catch (error) {
     if (!(error instanceof CoreError) || error.code !== 'compacted') throw error;
     const left = await status().catch(() => undefined);
-    throw left === undefined ? error : new CompactedError(revision, Math.max(left.compactRevision, revision));
+    if (left === undefined) throw error;
+    throw new CompactedError(revision, firstKeptFrom(revision, left.compactRevision, left.revisionGaps ?? []));
   }
 }
 

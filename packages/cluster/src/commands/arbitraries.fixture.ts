@@ -117,6 +117,7 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
   fc.record({ kind: fc.constant('session-close' as const), session: uint }),
   fc.record({ kind: fc.constant('lease-epoch' as const), term: uint }),
   fc.record({ kind: fc.constant('common-version' as const), version: uint, members: fc.array(uint, { maxLength: 3 }) }),
+  fc.record({ kind: fc.constant('skip-revisions' as const), floor: uint }),
   fc.record({ kind: fc.constant('add' as const), key, by: int }),
   fc.record({ kind: fc.constant('advance' as const), records: epochRecords }),
   fc.record({

@@ -29,6 +29,7 @@ import {
   sessionClose,
   sessionOpen,
 } from './sessions.ts';
+import { type SkipRevisionsCommand, type SkipRevisionsResponse, skipRevisions } from './skip-revisions.ts';
 import { txn } from './txn.ts';
 import { users } from './users.ts';
 
@@ -40,6 +41,7 @@ export type Command =
   | CommonVersionCommand
   | AdvanceCommand
   | DrainRequest
+  | SkipRevisionsCommand
   | UsersCommand;
 /** The response to any command or range read. */
 export type Response =
@@ -49,6 +51,7 @@ export type Response =
   | LeaseEpochResponse
   | CommonVersionResponse
   | AdvanceResponse
+  | SkipRevisionsResponse
   | UsersResponse;
 
 type AnyCommand = CommandDefinition<Kinded, Answered>;
@@ -72,6 +75,7 @@ const byKind: { readonly [K in Command['kind']]: CommandDefinition<Extract<Comma
   users,
   advance,
   drain,
+  'skip-revisions': skipRevisions,
 };
 
 /** Codes are below 128, because the highest bit is `SESSION_FLAG`. */

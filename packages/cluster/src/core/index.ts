@@ -52,6 +52,7 @@ export type {
   WriteResponseOf,
 } from '../protocol/requests.ts';
 export { RETRY_HINTS, type RetryReason, retryReason } from '../protocol/retry-hints.ts';
+export { revisionBefore } from '../protocol/revision-gaps.ts';
 export type {
   BackupOptions,
   CallOptions,

@@ -5,6 +5,7 @@ import { type RaftGroup, RaftHost } from '../raft/index.ts';
 import {
   type DataDirectory,
   GroupId,
+  HistoryFile,
   hasLostItsLog,
   markBegun,
   NEW_DISK,
@@ -14,6 +15,7 @@ import {
   StorageError,
 } from '../storage/index.ts';
 import type { NodeTransport } from '../transport/index.ts';
+import { HISTORIES_SINCE } from '../wire/index.ts';
 import { logCatchingUp } from './health/catching-up-log.ts';
 import { logRoles } from './health/role-log.ts';
 import type { NodeContext } from './node-context.ts';
@@ -35,6 +37,8 @@ export async function startCoreGroup(
   const { env, config, identity } = node;
   const owner = { clusterId: identity.clusterId, nodeId: identity.nodeId };
   const snapshots = await openSnapshotStore(env, directory.snapshotsPath, owner);
+  const histories = await HistoryFile.open(env.disk, directory.path, owner.clusterId);
+  node.onStop(() => histories.close());
   const loss = await lossOf(node, directory, snapshots);
   const log = await openLogStore(env, directory.logPath, {
     ...config.storage,
@@ -50,11 +54,17 @@ export async function startCoreGroup(
     transport,
     log,
     snapshots,
+    histories: {
+      store: histories,
+      mayDraw: () => transport.peers.every(({ id }) => transport.versionOf(id)! >= HISTORIES_SINCE),
+    },
     onFatal: (reason) => node.fail(reason),
     slicePauseMs: config.slices?.pauseMs,
     ...(config.createKernel === undefined ? {} : { createKernel: config.createKernel }),
   });
   const group = await host.addGroup(CORE_GROUP, machine, config.raft ?? {}, identity.initial);
+  transport.setHistory(group.history);
+  group.onChange(() => transport.setHistory(group.history));
   logRoles(group, env.log, config.name);
   logCatchingUp(group, env.log, config.name);
   return { host, group };

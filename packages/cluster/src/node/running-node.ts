@@ -24,8 +24,10 @@ import type { RaftGroup } from '../raft/index.ts';
 import { RollCall } from '../raft/roll-call.ts';
 import { RangeService } from '../ranges/range-service.ts';
 import { type DataDirectory, isFirstStart, openDataDirectory } from '../storage/index.ts';
+import { Channels } from '../transport/channels.ts';
 import { NodeTransport } from '../transport/index.ts';
 import type { ClientConnection, ClientHandler } from '../transport/types.ts';
+import { HISTORIES_SINCE, INHERITED_HISTORY } from '../wire/index.ts';
 import { CrdtHosts, type CrdtPeers } from './backup/crdt-hosts.ts';
 import { takeBackup } from './backup/take-backup.ts';
 import type { CoreNodeConfig } from './config.ts';
@@ -93,7 +95,7 @@ export class RunningNode implements CoreNode {
     const membersFile = new MembersFile(this.#env, directory.path);
     this.#started.push(() => membersFile.close());
     const remembered = await membersFile.read();
-    const machine = new ServedMachine(this.#env.tasks, this.#config.slices?.units);
+    const machine = new ServedMachine(this.#env, this.#config.slices?.units);
     const usersFile = await this.#followUsers(directory, machine);
     try {
       this.#transport = await this.#listen(machine);
@@ -131,12 +133,12 @@ export class RunningNode implements CoreNode {
       this.#service.stop();
       await host.stop();
     });
-    this.#ranges = this.#createRanges(directory, machine);
+    this.#ranges = this.#createRanges(directory, machine, group);
     this.#started.push(() => this.#ranges.close());
     const { crdt, joinAs } = this.#config;
     const becomesVoter = joinAs !== 'learner' && !waits;
     this.#monitor = new HealthMonitor(this.#env.tasks, this.#identity.nodeId, [
-      coreSource(this.#service, this.#rollCall, becomesVoter),
+      coreSource(this.#service, this.#rollCall, becomesVoter, () => transport.rivals),
       this.#ranges.health,
       ...(crdt === undefined ? [] : [crdtSource(this.#service, crdt)]),
     ]);
@@ -186,6 +188,8 @@ export class RunningNode implements CoreNode {
       listen: this.#config.listen,
       onClient,
       peerVersionMin: () => machine.commonVersion,
+      // The ranges belong to one history of the core, whose record has founded them.
+      historyChannels: [Channels.ranges, Channels.rangeRaft, Channels.rangeSnapshot],
       ...(this.#config.connectionsMax === undefined ? {} : { clientsMax: this.#config.connectionsMax }),
     });
     this.#started.push(() => transport.close());
@@ -245,7 +249,7 @@ export class RunningNode implements CoreNode {
     });
   }
 
-  #createRanges(directory: DataDirectory, { machine }: ServedMachine): RangeService {
+  #createRanges(directory: DataDirectory, { machine }: ServedMachine, group: RaftGroup): RangeService {
     return new RangeService({
       env: this.#env,
       path: `${directory.path}/ranges`,
@@ -255,6 +259,7 @@ export class RunningNode implements CoreNode {
       rollCall: this.#rollCall,
       isCoreCurrent: () => this.#service.isCurrent,
       epochRecord: (name) => machine.epochRecord(name),
+      mayDrawHistory: () => group.history > INHERITED_HISTORY || machine.commonVersion >= HISTORIES_SINCE,
       config: this.#config.ranges ?? {},
       logOptions: this.#config.storage,
       onFatal: (reason) => this.#fail(reason),

@@ -6,6 +6,7 @@ import { unlessAborted } from '../client/calls/abort.ts';
 import { LeaderAbsence } from '../core/service/leader/leader-absence.ts';
 import type { LeaderView } from '../core/service/leader/leader-view.ts';
 import { CoreError } from '../protocol/errors.ts';
+import { otherHistory } from '../protocol/health.ts';
 import type { MemberRecord } from '../protocol/requests.ts';
 import type { RaftGroup } from '../raft/index.ts';
 
@@ -48,12 +49,14 @@ interface MembershipView {
   readonly group: Pick<RaftGroup, 'status' | 'candidates'>;
   readonly members: () => readonly MemberRecord[];
   readonly isReachable: (member: NodeId) => boolean;
+  /** The members that have another history. */
+  readonly rivals: () => readonly NodeId[];
   readonly self: Pick<MemberRecord, 'id' | 'name'>;
 }
 
 /** While there is no leader, periodically logs which members are unreachable and which cannot vote for lack of data. */
 export function logMissingMembers(env: Pick<Env, 'clock' | 'timers' | 'log'>, company: MembershipView): Disposable {
-  const { view, members, isReachable, self } = company;
+  const { view, members, isReachable, rivals, self } = company;
   let sayAt: Instant = env.clock.monotonic();
   return new LeaderAbsence(env, view, () => {
     const now = env.clock.monotonic();
@@ -64,6 +67,9 @@ export function logMissingMembers(env: Pick<Env, 'clock' | 'timers' | 'log'>, co
         'waiting for the leader to connect: check that the others can reach this node at the address in advertise, and that its certificate covers that address';
       return env.log.warn(message, { node: self.name });
     }
+    const refusing = members().flatMap(({ id, name }) => (rivals().includes(NodeId.of(id)) ? [name] : []));
+    const [split] = otherHistory('the cluster', refusing, false);
+    if (split !== undefined) return env.log.error(split.message, { node: self.name });
     const missing = members().filter(({ id }) => id !== self.id && !isReachable(NodeId.of(id)));
     const names = missing.map(({ name, peerAddress }) => `${name} at ${peerAddress}`).join(', ');
     const withoutVote = membersWithoutData(company).join(', ');

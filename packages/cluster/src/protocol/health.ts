@@ -87,6 +87,17 @@ export const notReady = (code: string, message: string): HealthProblem => ({ cod
 export const alarm = (code: string, message: string): HealthProblem => ({ code, severity: 'alarm', message });
 export const warning = (code: string, message: string): HealthProblem => ({ code, severity: 'warning', message });
 
+/** Describes the members that come from another founding of `what`, if any. */
+export function otherHistory(what: string, rivals: readonly string[], hasLeader: boolean): readonly HealthProblem[] {
+  if (rivals.length === 0) return [];
+  const names = rivals.join(', ');
+  const cause = `${what} was founded twice, and this node has another history than ${names}`;
+  const advice = (member: string): string =>
+    `to continue with the data of ${member}, stop all members and run quorate recover there; to discard it, replace that disk`;
+  if (hasLeader) return [warning('other-history', `${cause}: ${advice(names)}`)];
+  return [notReady('other-history', `${cause}. Its data is unchanged: ${advice('this node')}`)];
+}
+
 export function nodeHealthOf(memberId: number, stores: readonly StoreHealth[]): NodeHealth {
   const isReady = stores.every(({ problems }) => problems.every(({ severity }) => severity !== 'not-ready'));
   return { memberId, isReady, stores };

@@ -1,6 +1,7 @@
 /** Call options, and the status of leases and members. */
 import type { GroupStatus } from '../raft/types.ts';
 import type { Alarm, MemberRecord } from './requests.ts';
+import type { RevisionGap } from './revision-gaps.ts';
 
 /** Options that every call to the cluster accepts. */
 export interface CallOptions {
@@ -60,6 +61,8 @@ export interface CoreStatus {
   readonly revision: number;
   /** The oldest revision that can still be read, or −1 if nothing was ever compacted. */
   readonly compactRevision: number;
+  /** The revisions that restores have skipped, which cannot be read either. Absent if there are none. */
+  readonly revisionGaps?: readonly RevisionGap[];
   /** The size of keys, values and their overhead in bytes, which counts against `quotaBytes`. */
   readonly sizeBytes: number;
   /** The storage quota in bytes. */

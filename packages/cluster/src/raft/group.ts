@@ -8,13 +8,15 @@ import type {
   SnapshotMark,
 } from '@quorate/patterns/consensus/raft';
 import type { GroupId, PersistRequest } from '../storage/types.ts';
+import { type GroupMessage, NO_HISTORY } from '../wire/index.ts';
 import { Applier, type ApplyBudget } from './applier.ts';
 import { Candidates } from './candidates.ts';
 import { GroupError } from './errors.ts';
+import type { GroupPort } from './group-port.ts';
+import type { GroupHistory } from './histories/group-history.ts';
 import type { RaftKernel } from './kernel.ts';
 import type { ResolvedGroupOptions } from './options.ts';
 import { HeldMessages } from './persistence/held-messages.ts';
-import type { Restored } from './persistence/restart.ts';
 import { Changes } from './requests/changes.ts';
 import { PendingProposals } from './requests/pending-proposals.ts';
 import { ReadBarriers } from './requests/read-barriers.ts';
@@ -25,36 +27,10 @@ export const ENTRY_BYTES_MAX: number = 8 * 1024 * 1024;
 /** The kernel (the Raft algorithm) numbers its log writes with tickets. This one marks a write it does not wait for. */
 const UNASKED = 0;
 
-/** Counters shared by all groups of a host. */
-export interface GroupCounts {
-  /** The number of entries proposed on this node. */
-  proposals: number;
-  /** The number of batches that they were proposed in. */
-  batches: number;
-}
-
-/** The host's services for a group. */
-export interface GroupPort {
-  readonly self: NodeId;
-  readonly counts: GroupCounts;
-  now(): Instant;
-  defer(fn: () => void): void;
-  /** See `RaftHostParts.slicePauseMs`. */
-  readonly pauseAfterSlice: ((resume: () => void) => void) | undefined;
-  /** Schedules a step of the group at the end of this turn. */
-  schedule(group: HostedGroup): void;
-  send(to: NodeId, group: GroupId, message: RaftMessage): void;
-  /** Adds a write to this turn's batch. `HostedGroup.durable(ticket)` follows. */
-  persist(group: HostedGroup, ticket: number, request: PersistRequest): void;
-  sendSnapshot(group: HostedGroup, to: NodeId, term: number): void;
-  takeSnapshot(group: HostedGroup, mark: SnapshotMark): void;
-  restore(group: HostedGroup): Promise<Restored>;
-  fatal(reason: Error): void;
-}
-
 interface GroupParts {
   readonly kernel: RaftKernel;
   readonly machine: StateMachine;
+  readonly history: GroupHistory;
   readonly options: ResolvedGroupOptions;
   /** The state machine's position, and the log's last index. */
   readonly mark: SnapshotMark;
@@ -70,10 +46,14 @@ export class HostedGroup implements RaftGroup {
   readonly id: GroupId;
   readonly machine: StateMachine;
   readonly options: ResolvedGroupOptions;
-  readonly #port: GroupPort;
+  readonly #port: GroupPort<HostedGroup>;
   readonly #kernel: RaftKernel;
+  readonly #history: GroupHistory;
+  readonly #termNow = (): number => this.#kernel.status.term;
+  /** The last term in which this member has proposed the state machine's opening entry. */
+  #openedTerm = 0;
 
-  readonly #inputs: RaftInput[] = [];
+  readonly #inputs: (RaftInput & Pick<GroupMessage, 'history'>)[] = [];
   readonly #out: RaftEffect[] = [];
   readonly #held: HeldMessages = new HeldMessages();
   readonly #send: (to: NodeId, message: RaftMessage) => void;
@@ -98,14 +78,15 @@ export class HostedGroup implements RaftGroup {
   /** Whether the group is in the host's list of groups to step. */
   scheduled = false;
 
-  constructor(port: GroupPort, id: GroupId, parts: GroupParts) {
+  constructor(port: GroupPort<HostedGroup>, id: GroupId, parts: GroupParts) {
     const { kernel, machine, options, mark } = parts;
     this.#port = port;
     this.id = id;
     this.machine = machine;
     this.options = options;
     this.#kernel = kernel;
-    this.#send = (to, message) => port.send(to, id, message);
+    this.#history = parts.history;
+    this.#send = (to, message) => port.send(to, id, message, parts.history.own);
     this.#reportedApplied = mark.index;
     this.#commitIndex = mark.index;
     this.#snapshotIndex = mark.index;
@@ -200,6 +181,15 @@ export class HostedGroup implements RaftGroup {
     return this.#candidates.lastIndexes;
   }
 
+  get history(): number {
+    const { id, isSettled } = this.#history.own;
+    return isSettled ? id : NO_HISTORY;
+  }
+
+  get rivals(): readonly NodeId[] {
+    return this.#history.rivals(this.#port.now());
+  }
+
   onChange(listener: (status: GroupStatus) => void): Disposable {
     this.#listeners.add(listener);
     return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
@@ -209,7 +199,7 @@ export class HostedGroup implements RaftGroup {
 
   /** When the next tick is due. */
   get deadline(): Instant | undefined {
-    if (this.#stopped) return undefined;
+    if (this.#stopped || this.#history.isSaving) return undefined;
     return least(this.#kernel.deadline, least(this.#reads.deadline, this.#changes.deadline));
   }
 
@@ -241,7 +231,11 @@ export class HostedGroup implements RaftGroup {
     return !this.#stopped && role === 'leader' && current === term;
   }
 
-  enqueue(input: RaftInput): void {
+  acceptsSnapshotFrom(node: NodeId): boolean {
+    return this.#history.acceptsSnapshotFrom(node);
+  }
+
+  enqueue(input: RaftInput & Pick<GroupMessage, 'history'>): void {
     if (this.#stopped) return;
     this.#inputs.push(input);
     this.#port.schedule(this);
@@ -258,6 +252,9 @@ export class HostedGroup implements RaftGroup {
   step(now: Instant, tick: boolean): void {
     const kernel = this.#kernel;
     const out = this.#out;
+    const history = this.#history;
+    if (history.isSaving) return;
+    const wasSettled = history.own.isSettled;
     if (this.#durableTicket > this.#steppedTicket) {
       this.#steppedTicket = this.#durableTicket;
       this.#held.release(this.#durableTicket, this.#send);
@@ -265,12 +262,15 @@ export class HostedGroup implements RaftGroup {
     }
     for (let i = 0; i < this.#inputs.length; i++) {
       const input = this.#inputs[i]!;
+      if (input.kind === 'message' && !history.admits(input.from, input.message, input.history, now, this.#termNow))
+        continue;
       kernel.step(input, now, out);
       if (input.kind === 'message' && input.message.kind === 'vote-request') this.#asked(input.from, input.message);
     }
     clear(this.#inputs);
     this.#reportApplied(now);
-    if (this.#proposals.queued > 0) {
+    const isHolding = this.#holdsProposals(now);
+    if (this.#proposals.queued > 0 && !isHolding) {
       const id = this.#nextId++;
       this.#port.counts.proposals += this.#proposals.queued;
       this.#port.counts.batches += 1;
@@ -281,8 +281,13 @@ export class HostedGroup implements RaftGroup {
     this.#tellsCommit = false;
     if (tick) this.#tick(now);
     if (this.#reads.ask(this.#nextId, now)) kernel.step({ kind: 'read', id: this.#nextId++ }, now, out);
-    for (let i = 0; i < out.length; i++) this.#carryOut(out[i]!, now);
-    clear(out);
+    // The effects wait in `out` for the step that follows the write.
+    if (!history.isSaving) {
+      for (let i = 0; i < out.length; i++) this.#carryOut(out[i]!, now);
+      clear(out);
+    }
+    if (history.own.isSettled !== wasSettled) this.#changed = true;
+    if (isHolding && this.#changed) this.#port.schedule(this);
     this.#proposals.flushTurnedAway();
   }
 
@@ -352,6 +357,20 @@ export class HostedGroup implements RaftGroup {
     });
   }
 
+  /** A leader's first entries are its empty one, whose commit settles the history, and then the opening entry. */
+  #holdsProposals(now: Instant): boolean {
+    const { isSettled } = this.#history.own;
+    const opening = this.machine.openingEntry?.();
+    if (isSettled && opening === undefined) return false;
+    const { role, term, lastIndex } = this.#kernel.status;
+    if (role !== 'leader' || term === this.#openedTerm) return false;
+    if (!isSettled) this.#history.lead(term, lastIndex === this.#snapshotIndex + 1);
+    else this.#kernel.step({ kind: 'propose', id: this.#nextId++, data: [opening!] }, now, this.#out);
+    if (this.#kernel.status.lastIndex === lastIndex) return true;
+    this.#openedTerm = term;
+    return false;
+  }
+
   #reportApplied(now: Instant): void {
     const index = Math.min(this.#applier.applied.index, this.#commitIndex);
     if (index <= this.#reportedApplied) return;
@@ -375,6 +394,7 @@ export class HostedGroup implements RaftGroup {
         else this.#held.add(effect.after, effect.to, effect.message);
         return;
       case 'commit':
+        this.#history.settle();
         this.#commitIndex = effect.entries[effect.entries.length - 1]?.index ?? this.#commitIndex;
         this.#applier.commit(effect.entries);
         return;

@@ -108,6 +108,7 @@ test('a deposed leader reports each uncommitted proposal as lost once, and keeps
 test('stopping rejects queued proposals and reports logged ones as lost', async () => {
   const cluster = await new TestCluster().start();
   const leader = await cluster.leader();
+  await cluster.world.until(() => leader.group.status.commitIndex > 0);
   for (const other of others(cluster, leader)) other.crash();
   const inLog = leader.propose('in the log');
   await cluster.world.run(1);

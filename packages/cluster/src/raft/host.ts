@@ -1,15 +1,23 @@
 import type { Env } from '@quorate/env';
 import type { EarliestTimer } from '@quorate/env/async';
 import { clear, Instant } from '@quorate/patterns/base';
-import { type Configuration, LostDataError, type NodeId, Raft } from '@quorate/patterns/consensus/raft';
-import type { GroupId, LogStore, SnapshotStore } from '../storage/types.ts';
+import {
+  type Configuration,
+  LostDataError,
+  type NodeId,
+  Raft,
+  type RaftRestart,
+} from '@quorate/patterns/consensus/raft';
+import type { GroupId, HistoryStore, LogStore, SnapshotStore } from '../storage/types.ts';
 import { Channels } from '../transport/channels.ts';
 import type { PeerTransport } from '../transport/types.ts';
-import { type GroupMessage, readRaftMessages } from '../wire/index.ts';
+import { type GroupMessage, HISTORIES_SINCE, INHERITED_HISTORY, readRaftMessages } from '../wire/index.ts';
 import { createAlarm } from './alarm.ts';
 import { type ApplyBudget, isSpent } from './applier.ts';
 import { Deadlines } from './deadlines.ts';
-import { type GroupCounts, type GroupPort, HostedGroup } from './group.ts';
+import { HostedGroup } from './group.ts';
+import type { GroupCounts, GroupPort } from './group-port.ts';
+import { GroupHistory } from './histories/group-history.ts';
 import type { CreateKernel } from './kernel.ts';
 import { type GroupOptions, resolveGroupOptions } from './options.ts';
 import { Outbox } from './outbox.ts';
@@ -32,6 +40,12 @@ export interface RaftHostParts {
   readonly transport: PeerTransport;
   readonly log: LogStore;
   readonly snapshots: SnapshotStore;
+  /** Without it, all foundings of a group count as one history. */
+  readonly histories?: {
+    readonly store: HistoryStore;
+    /** False if a node of a version before `HISTORIES_SINCE` may be or become a member of a group that begins now. */
+    readonly mayDraw: () => boolean;
+  };
   /** Creates the Raft state machine. Default: `Raft` from the patterns. Tests substitute faulty ones. */
   readonly createKernel?: CreateKernel;
   /** The time between two slices of an entry. Simulations set it, because computing takes no time there. */
@@ -75,7 +89,7 @@ export interface RaftCounters {
 export class RaftHost {
   readonly #parts: RaftHostParts;
   readonly #groups: Map<GroupId, HostedGroup> = new Map();
-  readonly #port: GroupPort;
+  readonly #port: GroupPort<HostedGroup>;
   readonly #outbox: Outbox;
   readonly #batch: PersistBatch;
   readonly #snapshots: GroupSnapshots;
@@ -152,10 +166,12 @@ export class RaftHost {
     const random = env.random.stream(`raft/${id}`);
     const snapshotRandom = env.random.stream(`snapshots/${id}`);
     const raftOptions = { ...options, id: self, random: (): number => random.uint32() };
+    const resolved = resolveGroupOptions(options);
     const group = new HostedGroup(this.#port, id, {
       kernel: createKernel(raftOptions, restart, this.#now()),
       machine,
-      options: resolveGroupOptions(options),
+      history: this.#historyOf(id, restart, resolved.electionTimeoutMs),
+      options: resolved,
       mark: restart.mark,
       snapshotSizeBytes: restored?.sizeBytes ?? 0,
       random: () => snapshotRandom.float(),
@@ -191,8 +207,8 @@ export class RaftHost {
     if (this.#stopped) return;
     const inbound = this.#inbound;
     readRaftMessages(payload, inbound);
-    for (const { group, message } of inbound) {
-      this.#groups.get(group as GroupId)?.enqueue({ kind: 'message', from, message });
+    for (const { group, message, history } of inbound) {
+      this.#groups.get(group as GroupId)?.enqueue({ kind: 'message', from, message, history });
     }
     clear(inbound);
   }
@@ -311,8 +327,8 @@ export class RaftHost {
 
   // --- Services for groups
 
-  #makePort(): GroupPort {
-    const { env, self, slicePauseMs } = this.#parts;
+  #makePort(): GroupPort<HostedGroup> {
+    const { env, self, slicePauseMs, transport } = this.#parts;
     return {
       self,
       counts: this.#counts,
@@ -323,7 +339,12 @@ export class RaftHost {
           ? undefined
           : (resume) => env.timers.at(Instant.add(this.#now(), slicePauseMs), resume),
       schedule: (group) => this.#schedule(group),
-      send: (to, group, message) => this.#outbox.add(to, group, message),
+      send: (to, group, message, history) => {
+        if ((transport.versionOf?.(to) ?? HISTORIES_SINCE) >= HISTORIES_SINCE)
+          this.#outbox.add(to, group, message, history);
+        // A node of an earlier version would take any history for its own.
+        else if (history.id <= INHERITED_HISTORY) this.#outbox.add(to, group, message, undefined);
+      },
       persist: (group, ticket, request) => this.#batch.add(group, ticket, request),
       sendSnapshot: (group, to, term) => this.#snapshots.send(group, to, term),
       takeSnapshot: (group, mark) => {
@@ -333,6 +354,30 @@ export class RaftHost {
       restore: (group) => this.#snapshots.restore(group),
       fatal: (reason) => this.#fatal(reason),
     };
+  }
+
+  #historyOf(id: GroupId, restart: RaftRestart, electionTimeoutMs: number): GroupHistory {
+    const { env, log, histories } = this.#parts;
+    return new GroupHistory({
+      stored: histories?.store.get(id),
+      restart,
+      commitIndex: log.recovered.get(id)?.commit ?? 0,
+      electionTimeoutMs,
+      random: env.random.stream(`history/${id}`),
+      mayDraw: () => histories?.mayDraw() === true,
+      save: (history, durable) => {
+        if (histories === undefined) return durable();
+        histories.store.set(id, history).then(
+          () => {
+            durable();
+            const group = this.#groups.get(id);
+            if (group !== undefined) this.#schedule(group);
+          },
+          (cause: Error) =>
+            this.#fatal(new Error(`the disk failed, and this node must stop: ${cause.message}`, { cause })),
+        );
+      },
+    });
   }
 
   /** Forces snapshots of idle groups, which could otherwise pin the shared log's oldest segment forever. */

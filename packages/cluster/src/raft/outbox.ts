@@ -2,7 +2,7 @@ import { clear } from '@quorate/patterns/base';
 import type { NodeId, RaftMessage } from '@quorate/patterns/consensus/raft';
 import { Channels } from '../transport/channels.ts';
 import type { Lane, PeerTransport } from '../transport/types.ts';
-import { EntryEncoder, RaftFrame } from '../wire/index.ts';
+import { EntryEncoder, type History, RaftFrame } from '../wire/index.ts';
 
 /** A bulk frame is closed at this size, which bounds how long an urgent frame waits behind it. */
 const FRAME_BYTES_SOFT_MAX = 1024 * 1024;
@@ -28,7 +28,7 @@ export class Outbox {
     this.#transport = transport;
   }
 
-  add(to: NodeId, group: number, message: RaftMessage): void {
+  add(to: NodeId, group: number, message: RaftMessage, history: History | undefined): void {
     let peer = this.#peers.get(to);
     if (peer === undefined) {
       peer = { to, urgent: new RaftFrame(this.#entries), bulk: new RaftFrame(this.#entries), touched: false };
@@ -40,9 +40,9 @@ export class Outbox {
     }
     this.messages += 1;
     // All appends use the bulk lane, because a reordered append looks like a gap to the follower.
-    if (message.kind !== 'append-request') peer.urgent.add(group, message);
+    if (message.kind !== 'append-request') peer.urgent.add(group, message, history);
     else {
-      peer.bulk.add(group, message);
+      peer.bulk.add(group, message, history);
       if (peer.bulk.sizeBytes >= FRAME_BYTES_SOFT_MAX) this.#send(peer.to, 'bulk', peer.bulk);
     }
   }

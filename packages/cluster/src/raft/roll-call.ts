@@ -101,6 +101,10 @@ export class RollCall {
     );
   }
 
+  nameOf(node: number): string {
+    return this.#parts.nameOf(node);
+  }
+
   /** Every answer is newer than the call. Never rejects. */
   async call(nodes: Iterable<number>): Promise<Roll> {
     const asked = Array.from(new Set(nodes), async (node) => [node, await this.#ask(node)] as const);

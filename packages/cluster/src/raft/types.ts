@@ -16,6 +16,11 @@ export interface StateMachine {
    * must not yield after it has given `local` its complete result.
    */
   applyInSlices?(index: number, data: Uint8Array, local: Proposal | undefined): Iterator<undefined, void>;
+  /**
+   * Returns an entry that the state needs before any other. A leader proposes it first, once in each term. It may be
+   * applied more than once.
+   */
+  openingEntry?(): Uint8Array | undefined;
   /** Called after a turn's entries have been applied, to flush responses and notify watchers. */
   applied(index: number): void;
   /**
@@ -68,6 +73,10 @@ export interface RaftGroup {
    * While there is no leader: the last log index of each node that has requested a vote. 0 means that it has no data.
    */
   readonly candidates: ReadonlyMap<NodeId, number>;
+  /** The id of the founding that this member's log comes from, or `NO_HISTORY` until that is committed. */
+  readonly history: number;
+  /** The members that have recently shown another history. They are ignored. */
+  readonly rivals: readonly NodeId[];
   /**
    * Queues an entry. All proposals of one event-loop turn form one batch. Never calls back synchronously.
    *
@@ -84,6 +93,6 @@ export interface RaftGroup {
   /** Changes the membership. Resolves when the final, non-joint configuration is committed. */
   configure(voters: readonly NodeId[], learners: readonly NodeId[]): Promise<void>;
   transferLeadership(to: NodeId): Promise<void>;
-  /** Calls the listener after a change of role, term, leader, configuration or `candidates`, outside any step. */
+  /** Calls the listener after a change of role, term, leader, configuration, `candidates` or `history`. */
   onChange(listener: (status: GroupStatus) => void): Disposable;
 }

@@ -17,6 +17,7 @@ import {
   type LossCost,
   NO_COST,
   notReady,
+  otherHistory,
   PATIENCE_MS,
   type StoreHealth,
   warning,
@@ -87,7 +88,7 @@ export class RangeHealth implements HealthSource {
     const isKnown = replicas.isOpen || router.directory !== undefined || (isCoreCurrent() && !record.exists);
     return {
       store: 'kv',
-      problems: [...this.#readiness(), ...this.#alarms(), ...this.#warnings()],
+      problems: [...this.#readiness(), ...this.#alarms(), ...this.#warnings(), ...this.#splits()],
       usedBytes: isKnown ? replicas.sizeBytes : null,
       quotaBytes: settings.quotaBytes === Number.MAX_SAFE_INTEGER ? null : settings.quotaBytes,
     };
@@ -202,6 +203,14 @@ export class RangeHealth implements HealthSource {
     if (directory.draining.includes(self))
       problems.push(warning('draining', 'this node is being drained of its ranges'));
     return problems;
+  }
+
+  #splits(): readonly HealthProblem[] {
+    const { replicas, rollCall } = this.#parts;
+    return [...replicas.statuses()].flatMap(([id, { leader }]) => {
+      const names = replicas.get(id)!.rivals.map((node) => rollCall.nameOf(node));
+      return otherHistory(groupName(id), names, leader !== undefined);
+    });
   }
 
   #hosted({ groups }: Directory): readonly Group[] {

@@ -66,6 +66,13 @@ export interface LogStore {
   close(): Promise<void>;
 }
 
+/** The id of the founding that each group's data comes from. */
+export interface HistoryStore {
+  get(group: GroupId): number | undefined;
+  /** Resolves once the id is durable. After a rejection, the node must stop. */
+  set(group: GroupId, id: number): Promise<void>;
+}
+
 export interface SnapshotWriter {
   /** Appends data. Calls must not overlap. After a rejection, call `abort`. */
   write(chunk: Uint8Array): Promise<void>;

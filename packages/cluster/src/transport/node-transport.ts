@@ -6,6 +6,7 @@ import {
   FrameKind,
   type FrameMemory,
   type Hello,
+  NO_HISTORY,
   PROTOCOL_VERSION,
   RecyclingMemory,
   type Refusal,
@@ -64,7 +65,9 @@ export class NodeTransport implements PeerTransport {
     this.#requests = new PendingRequests(options.env);
     this.#peers = new Peers(this.#options, this.#incarnation, {
       traffic: {
-        message: (from, channel, payload) => this.#handlers.get(channel)?.(from, payload),
+        message: (from, channel, payload) => {
+          if (this.#isOpenTo(from, channel)) this.#handlers.get(channel)?.(from, payload);
+        },
         request: (link, channel, id, payload) => this.#answer(link, channel, id, payload),
         reply: (from, id, payload) => this.#requests.answer(from, id, payload),
         refused: (from, id, code, message) => this.#requests.refuse(from, id, code, message),
@@ -132,6 +135,21 @@ export class NodeTransport implements PeerTransport {
   /** The protocol version negotiated with a peer, or `undefined` while it is not connected. */
   versionOf(peer: NodeId): number | undefined {
     return this.#peers.link(peer)?.version;
+  }
+
+  /** Names the history of this node's core, once it has settled. Peers with another one are refused from then on. */
+  setHistory(history: number): void {
+    if (!this.#closed) this.#peers.setHistory(history);
+  }
+
+  /** Whether a peer is connected, and has settled on this node's history. */
+  sharesHistory(peer: NodeId): boolean {
+    return this.#peers.sharesHistory(peer);
+  }
+
+  /** The nodes in the peer list that refuse this one, because they have another history. */
+  get rivals(): readonly NodeId[] {
+    return this.#peers.rivals;
   }
 
   send(to: NodeId, channel: Channel, lane: Lane, payload: Uint8Array): void {
@@ -241,6 +259,10 @@ export class NodeTransport implements PeerTransport {
     if (this.#peers.isTooOld(hello.versionMax)) {
       return { code: 'wrong-version', message: tooOld(hello.from, hello.versionMax) };
     }
+    if (this.#peers.isRival(hello.history ?? NO_HISTORY)) {
+      const message = `nodes ${this.self} and ${hello.from} have different histories, because their cluster was founded twice`;
+      return { code: 'other-history', message };
+    }
     if (!this.#peers.hasRoomFor(hello.from)) {
       return { code: 'overloaded', message: `node ${this.self} has reached its limit of ${PEERS_MAX} peers` };
     }
@@ -277,10 +299,14 @@ export class NodeTransport implements PeerTransport {
   // --- Traffic
 
   #answer(link: PeerLink, channel: Channel, id: number, payload: Uint8Array): void {
-    const handler = this.#answerers.get(channel);
+    const handler = this.#isOpenTo(link.peer, channel) ? this.#answerers.get(channel) : undefined;
     if (handler === undefined)
       return link.refuse(id, `node ${this.self} has no handler for requests on channel ${channel}`);
     handler(link.peer, payload, (reply) => link.reply(id, reply));
+  }
+
+  #isOpenTo(peer: NodeId, channel: Channel): boolean {
+    return this.#options.historyChannels?.includes(channel) !== true || this.#peers.sharesHistory(peer);
   }
 
   #reachable(peer: NodeId, reachable: boolean): void {

@@ -1,7 +1,7 @@
 import type { Address, Env } from '@quorate/env';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import { FRAME_BYTES_MAX } from '../wire/index.ts';
-import type { ClientConnection, ClientHandler } from './types.ts';
+import type { Channel, ClientConnection, ClientHandler } from './types.ts';
 
 /** Backoff between attempts to connect to another node. */
 export interface BackoffOptions {
@@ -30,6 +30,8 @@ export interface TransportOptions {
   readonly admit?: (peer: NodeId) => string | undefined;
   /** The lowest protocol version that peers must support. Default: any version that this release supports. */
   readonly peerVersionMin?: () => number;
+  /** Channels that are open only to peers with this node's history. See `NodeTransport.setHistory`. */
+  readonly historyChannels?: readonly Channel[];
   /**
    * Maximum number of client connections. More are refused as `overloaded`, as are any that would use file descriptors
    * reserved for the log and peers. Default 10,000.

@@ -6,6 +6,7 @@ import {
   encodeHello,
   FrameKind,
   type Hello,
+  type RefusalCode,
   type Welcome,
   WireError,
 } from '../wire/index.ts';
@@ -27,6 +28,8 @@ export class OutgoingHandshake implements FrameListener {
   #helloSent = false;
   #complaint: string | undefined;
   #over = false;
+  /** Why the peer has refused the connection, if it has. */
+  refusal: RefusalCode | undefined;
 
   constructor(env: Env, address: Address, hello: Hello, timeoutMs: number, owner: OutgoingHandshakeOwner) {
     this.#owner = owner;
@@ -55,6 +58,7 @@ export class OutgoingHandshake implements FrameListener {
       this.#owner.welcomed(this, welcome);
     } else if (kind === FrameKind.refusal) {
       const { code, message } = decodeRefusal(payload);
+      this.refusal = code;
       if (code !== 'duplicate' && code !== 'stopping') this.#complaint = `${code}: ${message}`;
       this.framed.destroy(new Error(`the peer refused the connection (${code})`));
     } else throw new WireError('unexpected', `expected a welcome frame, but got a frame of kind ${kind}`);

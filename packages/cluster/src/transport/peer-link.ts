@@ -1,6 +1,14 @@
-import { ByteReader, type ByteWriter, Instant } from '@quorate/patterns/base';
+import { ByteReader, ByteWriter, Instant } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
-import { decoding, FrameKind, FrameWriter, WireError } from '../wire/index.ts';
+import {
+  decoding,
+  FrameKind,
+  FrameWriter,
+  HISTORIES_SINCE,
+  INHERITED_HISTORY,
+  NO_HISTORY,
+  WireError,
+} from '../wire/index.ts';
 import type { TransportErrorCode } from './errors.ts';
 import type { FramedConnection, FrameListener } from './framed-connection.ts';
 import { Lanes } from './lanes.ts';
@@ -14,6 +22,8 @@ export interface PeerLinkOwner {
   refused(from: NodeId, id: number, code: TransportErrorCode, message: string): void;
   /** The peer has answered a ping. */
   answered(link: PeerLink): void;
+  /** The peer has named its history. */
+  identified(link: PeerLink): void;
   closed(link: PeerLink, reason: Error | undefined): void;
 }
 
@@ -39,6 +49,8 @@ export class PeerLink implements FrameListener {
   /** The last check that saw new bytes but no complete frame, which means that a large frame is arriving. */
   withinFrameAt: Instant = Instant.of(Number.NEGATIVE_INFINITY);
   dropped = 0;
+  /** The settled history of the peer's core, or `NO_HISTORY` until it has named one. */
+  history: number;
   /** When the unanswered ping was sent, if there is one. */
   pingedAt: Instant | undefined;
 
@@ -53,6 +65,7 @@ export class PeerLink implements FrameListener {
     this.incarnation = identity.incarnation;
     this.dialled = identity.dialled;
     this.version = identity.version;
+    this.history = identity.version < HISTORIES_SINCE ? INHERITED_HISTORY : NO_HISTORY;
     this.#lanes = new Lanes(framed);
   }
 
@@ -93,6 +106,14 @@ export class PeerLink implements FrameListener {
     this.framed.send(FrameKind.ping, EMPTY);
   }
 
+  /** Names this node's history, unless it has none or the peer would not understand. */
+  identify(history: number): void {
+    if (history === NO_HISTORY || this.version < HISTORIES_SINCE) return;
+    const writer = new ByteWriter(8);
+    writer.uint(history);
+    this.framed.send(FrameKind.peerHistory, writer.take());
+  }
+
   // --- FrameListener
 
   frame(kind: number, payload: Uint8Array): void {
@@ -118,6 +139,10 @@ export class PeerLink implements FrameListener {
         this.#owner.refused(this.peer, numbers[0]!, 'no-handler', message);
         return;
       }
+      case FrameKind.peerHistory:
+        this.history = split('peer history', payload, 1).numbers[0]!;
+        this.#owner.identified(this);
+        return;
       case FrameKind.ping:
         this.framed.send(FrameKind.pong, EMPTY);
         return;

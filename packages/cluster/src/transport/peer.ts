@@ -23,6 +23,8 @@ export class Peer {
   readonly roundTrips: Histogram = Histogram.doubling(0.0001, 16);
   /** The number of messages that could not be sent. */
   unsent = 0;
+  /** Whether the last attempt to connect showed that the node has another history. */
+  isRival = false;
 
   constructor(id: NodeId, pauses: ReconnectBackoff) {
     this.id = id;

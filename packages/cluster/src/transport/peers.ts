@@ -3,7 +3,16 @@ import { after } from '@quorate/env/async';
 import { Instant } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import { ReconnectBackoff } from '../protocol/reconnect-backoff.ts';
-import { type Hello, PROTOCOL_VERSION, PROTOCOL_VERSION_MIN, TRUSTING_MEMORY, type Welcome } from '../wire/index.ts';
+import {
+  type Hello,
+  HISTORIES_SINCE,
+  INHERITED_HISTORY,
+  NO_HISTORY,
+  PROTOCOL_VERSION,
+  PROTOCOL_VERSION_MIN,
+  TRUSTING_MEMORY,
+  type Welcome,
+} from '../wire/index.ts';
 import type { FramedConnection } from './framed-connection.ts';
 import type { ResolvedTransportOptions } from './options.ts';
 import { OutgoingHandshake, type OutgoingHandshakeOwner } from './outgoing-handshake.ts';
@@ -20,7 +29,7 @@ const LOOKS_PER_ROUND_TRIP = 10;
 
 interface PeersOwner {
   /** Receives the links' traffic. */
-  readonly traffic: Omit<PeerLinkOwner, 'closed' | 'answered'>;
+  readonly traffic: Omit<PeerLinkOwner, 'closed' | 'answered' | 'identified'>;
   reachable(peer: NodeId, reachable: boolean): void;
 }
 
@@ -35,6 +44,7 @@ export class Peers implements OutgoingHandshakeOwner, PeerLinkOwner {
   #look: Disposable | undefined;
   #closed = false;
   #looks = 0;
+  #history = NO_HISTORY;
 
   constructor(options: ResolvedTransportOptions, incarnation: number, owner: PeersOwner) {
     this.#env = options.env;
@@ -84,7 +94,30 @@ export class Peers implements OutgoingHandshakeOwner, PeerLinkOwner {
 
   /** Whether a protocol version is below the one that the cluster requires. */
   isTooOld(version: number): boolean {
+    if (version < HISTORIES_SINCE && this.isRival(INHERITED_HISTORY)) return true;
     return version < (this.#options.peerVersionMin?.() ?? 0);
+  }
+
+  /** Whether this node and one with that history have settled on different ones. */
+  isRival(history: number): boolean {
+    return history !== this.#history && history !== NO_HISTORY && this.#history !== NO_HISTORY;
+  }
+
+  sharesHistory(id: NodeId): boolean {
+    return this.#history !== NO_HISTORY && this.link(id)?.history === this.#history;
+  }
+
+  get rivals(): readonly NodeId[] {
+    return [...this.#peers.values()].flatMap(({ id, isRival }) => (isRival ? [id] : []));
+  }
+
+  setHistory(history: number): void {
+    if (history === this.#history) return;
+    this.#history = history;
+    for (const link of this.links) {
+      link.identify(history);
+      this.identified(link);
+    }
   }
 
   /**
@@ -167,6 +200,7 @@ export class Peers implements OutgoingHandshakeOwner, PeerLinkOwner {
     const peer = this.#dialler(dialling);
     if (peer === undefined) return;
     peer.dialling = undefined;
+    peer.isRival = dialling.refusal === 'other-history';
     const address = `${peer.address?.host}:${peer.address?.port}`;
     if (complaint !== undefined)
       this.#log.warn('no connection with a node', { peer: peer.id, address, reason: complaint });
@@ -180,6 +214,11 @@ export class Peers implements OutgoingHandshakeOwner, PeerLinkOwner {
     if (link.pingedAt === undefined) return;
     this.#peers.get(link.peer)?.roundTrips.add(this.#env.clock.monotonic() - link.pingedAt);
     link.pingedAt = undefined;
+  }
+
+  identified(link: PeerLink): void {
+    // The next handshake is refused, which tells both sides why.
+    if (this.isRival(link.history)) link.framed.destroy(new Error('the node has another history'));
   }
 
   closed(link: PeerLink, reason: Error | undefined): void {
@@ -227,6 +266,7 @@ export class Peers implements OutgoingHandshakeOwner, PeerLinkOwner {
       from: self,
       to: peer.id,
       incarnation: this.#incarnation,
+      history: this.#history,
     };
     peer.dialling = new OutgoingHandshake(this.#env, peer.address, hello, handshakeTimeoutMs, this);
   }
@@ -238,12 +278,14 @@ export class Peers implements OutgoingHandshakeOwner, PeerLinkOwner {
   ): void {
     const link = new PeerLink(this, framed, { peer: peer.id, ...identity });
     peer.link = link;
+    peer.isRival = false;
     // Closing the replaced connection removes a peer without an address, so add it again.
     this.#peers.set(peer.id, peer);
     peer.pause?.[Symbol.dispose]();
     peer.pause = undefined;
     peer.pauses.reset();
     framed.establish(link, this.#options.peerFrameBytesMax ?? this.#options.frameBytesMax, TRUSTING_MEMORY);
+    link.identify(this.#history);
     this.#env.log.info('connected with a node', { peer: peer.id, dialled: identity.dialled });
     this.#lookLater();
     this.#owner.reachable(peer.id, true);

@@ -43,6 +43,8 @@ export interface PeerTransport {
     channel: Channel,
     handler: (from: NodeId, payload: Uint8Array, reply: (payload: Uint8Array) => void) => void,
   ): void;
+  /** The protocol version negotiated with a peer, or `undefined` while it is not connected. */
+  versionOf?(peer: NodeId): number | undefined;
   onReachable(listener: (peer: NodeId, reachable: boolean) => void): Disposable;
   close(): Promise<void>;
 }

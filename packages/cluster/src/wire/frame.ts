@@ -17,8 +17,9 @@ export const PREFACE: Uint8Array = new Uint8Array([0x51, 0x55, 0x4f, 0x52, 0x41,
  * - 6: the order of changes within a revision survives compaction.
  * - 7: the command `advance`.
  * - 8: the command `drain`.
+ * - 9: history ids, and the command `skip-revisions`.
  */
-export const PROTOCOL_VERSION = 8;
+export const PROTOCOL_VERSION = 9;
 /** The oldest version that a peer or client may speak. Stored logs may still start at version 1. */
 export const PROTOCOL_VERSION_MIN = 7;
 
@@ -40,6 +41,7 @@ export const FrameKind = {
   peerRequest: 17,
   peerReply: 18,
   peerRefused: 19,
+  peerHistory: 20,
   /** The first kind of the client protocol. */
   clientFirst: 64,
 } as const;

@@ -17,7 +17,7 @@ import {
 const number = fc.oneof(fc.nat(3), fc.maxSafeNat());
 const versions = {
   versionMin: fc.constant(PROTOCOL_VERSION),
-  versionMax: fc.integer({ min: PROTOCOL_VERSION, max: 9 }),
+  versionMax: fc.integer({ min: PROTOCOL_VERSION, max: PROTOCOL_VERSION + 1 }),
 };
 const node = fc.nat().map(NodeId.of);
 const hello: fc.Arbitrary<Hello> = fc.oneof(
@@ -28,6 +28,7 @@ const hello: fc.Arbitrary<Hello> = fc.oneof(
     from: node,
     to: node,
     incarnation: number,
+    history: fc.maxSafeNat().filter((id) => id > 0),
   }),
   fc.record({
     ...versions,
@@ -62,8 +63,8 @@ test('hello, welcome and refusal messages round-trip', async () => {
 test('skips trailing fields that a later version adds', async () => {
   await fc.assert(
     fc.property(hello, (value) => {
-      const bytes = encodeHello({ ...value, versionMax: 8 });
-      expect(decodeHello(new Uint8Array([...bytes, 1, 2, 3]))).toEqual({ ...value, versionMax: 8 });
+      const bytes = encodeHello(value);
+      expect(decodeHello(new Uint8Array([...bytes, 1, 2, 3]))).toEqual(value);
     }),
   );
 });

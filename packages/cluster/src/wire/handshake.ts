@@ -2,6 +2,7 @@ import { ByteReader, ByteWriter } from '@quorate/patterns/base';
 import { NodeId } from '@quorate/patterns/consensus/raft';
 import { decoding, WireError } from './error.ts';
 import { PROTOCOL_VERSION, PROTOCOL_VERSION_MIN } from './frame.ts';
+import { HISTORIES_SINCE, NO_HISTORY } from './history.ts';
 
 /** The first message from the side that opens a connection. */
 export type Hello = {
@@ -17,6 +18,8 @@ export type Hello = {
       readonly to: NodeId;
       /** A random number per process, which distinguishes a second connection from a restart. */
       readonly incarnation: number;
+      /** The settled history of the caller's core, if it has one. */
+      readonly history?: number;
     }
   | { readonly role: 'client'; readonly clientId: string }
 );
@@ -44,6 +47,8 @@ export type RefusalCode =
   | 'stopping'
   /** The certificate is missing or not accepted. Releases without this code read it as `other`. */
   | 'not-trusted'
+  /** The two nodes come from different foundings of their cluster. */
+  | 'other-history'
   /** Any other reason, including codes from later releases. */
   | 'other';
 
@@ -65,6 +70,7 @@ const REFUSALS: readonly RefusalCode[] = [
   'stopping',
   'other',
   'not-trusted',
+  'other-history',
 ];
 
 const TEXT_BYTES_MAX = 900;
@@ -81,6 +87,7 @@ export function encodeHello(hello: Hello): Uint8Array {
     w.uint(hello.from);
     w.uint(hello.to);
     w.uint(hello.incarnation);
+    w.uint(hello.history ?? NO_HISTORY);
   } else {
     w.u8(1);
     w.text(hello.clientId.slice(0, TEXT_UNITS_MAX));
@@ -106,7 +113,9 @@ export function decodeHello(payload: Uint8Array): Hello | Refusal {
     if (role === 0) {
       const from = NodeId.of(r.uint());
       const to = NodeId.of(r.uint());
-      return { versionMin, versionMax, clusterId, role: 'peer', from, to, incarnation: r.uint() };
+      const hello = { versionMin, versionMax, clusterId, role: 'peer', from, to, incarnation: r.uint() } as const;
+      const history = versionMax < HISTORIES_SINCE ? NO_HISTORY : r.uint();
+      return history === NO_HISTORY ? hello : { ...hello, history };
     }
     if (role === 1) return { versionMin, versionMax, clusterId, role: 'client', clientId: r.text(TEXT_BYTES_MAX) };
     throw new WireError('malformed', `hello: role ${role} is unknown: 0 (peer) or 1 (client) expected`);

@@ -24,6 +24,7 @@ export {
   type RefusalCode,
   type Welcome,
 } from './handshake.ts';
+export { HISTORIES_SINCE, type History, INHERITED_HISTORY, NO_HISTORY } from './history.ts';
 export {
   CONFIGURATION_NODES_MAX,
   readConfiguration,

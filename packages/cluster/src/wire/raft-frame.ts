@@ -1,6 +1,7 @@
 import { ByteWriter } from '@quorate/patterns/base';
 import type { Entry, RaftMessage } from '@quorate/patterns/consensus/raft';
 import { SHARED_BYTES_MIN } from './frame-writer.ts';
+import type { History } from './history.ts';
 import { writeEntries } from './raft-entries.ts';
 import { writeRaftMessage } from './raft-messages.ts';
 
@@ -61,9 +62,9 @@ export class RaftFrame {
     return this.#sizeBytes + this.#writer.length;
   }
 
-  add(group: number, message: RaftMessage): void {
+  add(group: number, message: RaftMessage, history?: History): void {
     this.messages += 1;
-    writeRaftMessage(this.#writer, group, message);
+    writeRaftMessage(this.#writer, group, message, history);
     if (message.kind !== 'append-request') return;
     if (message.entries.length === 0) this.#writer.u8(0);
     else this.#append(this.#entries.encode(message.entries, message.prevTerm));

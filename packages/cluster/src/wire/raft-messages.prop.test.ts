@@ -5,11 +5,13 @@ import { EntryEncoder, type GroupMessage, RaftFrame, readRaftMessages, WireError
 import { joined, raftMessage } from './wire.fixture.ts';
 
 const group = fc.oneof(fc.nat(3), fc.constantFrom(2 ** 32));
-const pairs = fc.array(fc.record({ group, message: raftMessage }), { maxLength: 8 });
+const history = fc.record({ id: fc.maxSafeNat(), isSettled: fc.boolean() });
+const pair = fc.record({ group, message: raftMessage, history }, { requiredKeys: ['group', 'message'] });
+const pairs = fc.array(pair, { maxLength: 8 });
 
 function encode(messages: readonly GroupMessage[]): Uint8Array {
   const frame = new RaftFrame(new EntryEncoder());
-  for (const { group, message } of messages) frame.add(group, message);
+  for (const { group, message, history } of messages) frame.add(group, message, history);
   return joined(frame.take());
 }
 

@@ -1,13 +1,14 @@
 import { ByteReader, BytesError, type ByteWriter } from '@quorate/patterns/base';
 import type { RaftMessage } from '@quorate/patterns/consensus/raft';
 import { malformed } from './error.ts';
+import type { History } from './history.ts';
 import { readEntries } from './raft-entries.ts';
 
 /**
  * The encoding of Raft messages. A frame carries any number of (group, message) pairs, so that the heartbeats of all
  * groups to one node share a frame:
  *
- *     { uint group   u8 kind | flags << 4   fields }*
+ *     { uint group   [u8 12 | settled << 4   uint history]   u8 kind | flags << 4   fields }*
  */
 const VOTE_REQUEST = 0;
 const VOTE_RESPONSE = 1;
@@ -21,13 +22,19 @@ const READ_REQUEST = 8;
 const READ_RESPONSE = 9;
 const REPAIR_REQUEST = 10;
 const REPAIR_RESPONSE = 11;
+/** A prefix that names the sender's history. */
+const HISTORY = 12;
 
 const FLAG_A = 0x10;
 const FLAG_B = 0x20;
 
 /** Writes a message except for an append's entries, which the caller encodes once for all followers. */
-export function writeRaftMessage(w: ByteWriter, group: number, message: RaftMessage): void {
+export function writeRaftMessage(w: ByteWriter, group: number, message: RaftMessage, history?: History): void {
   w.uint(group);
+  if (history !== undefined) {
+    w.u8(HISTORY | (history.isSettled ? FLAG_A : 0));
+    w.uint(history.id);
+  }
   switch (message.kind) {
     case 'vote-request':
       w.u8(VOTE_REQUEST | (message.preVote ? FLAG_A : 0) | (message.transfer ? FLAG_B : 0));
@@ -101,6 +108,8 @@ export function writeRaftMessage(w: ByteWriter, group: number, message: RaftMess
 export interface GroupMessage {
   readonly group: number;
   readonly message: RaftMessage;
+  /** Absent if the sender runs a version before `HISTORIES_SINCE`. */
+  readonly history?: History | undefined;
 }
 
 /** Appends a frame's messages to `out`, or throws `WireError` and appends none. Entry data are views of `payload`. */
@@ -108,15 +117,22 @@ export function readRaftMessages(payload: Uint8Array, out: GroupMessage[]): void
   const before = out.length;
   try {
     const r = new ByteReader(payload);
-    while (r.remaining > 0) out.push({ group: r.uint(), message: readMessage(r) });
+    while (r.remaining > 0) out.push(readGroupMessage(r));
   } catch (error) {
     out.length = before;
     throw malformed('raft messages', error);
   }
 }
 
-function readMessage(r: ByteReader): RaftMessage {
+function readGroupMessage(r: ByteReader): GroupMessage {
+  const group = r.uint();
   const tag = r.u8();
+  if ((tag & ~FLAG_A) !== HISTORY) return { group, message: readMessage(r, tag) };
+  const history = { id: r.uint(), isSettled: tag !== HISTORY };
+  return { group, message: readMessage(r, r.u8()), history };
+}
+
+function readMessage(r: ByteReader, tag: number): RaftMessage {
   const a = (tag & FLAG_A) !== 0;
   const b = (tag & FLAG_B) !== 0;
   checkFlags(r, tag);

@@ -37,6 +37,8 @@ export interface WatchSource<E extends { readonly revision: number }> {
   /** Changes below this revision may have been removed from the log. */
   readonly compactRevision: number;
   readonly log: RevisionLog<E>;
+  /** Whether the store has skipped this revision. A watcher that starts there is cancelled with `compacted`. */
+  isInGap?(revision: number): boolean;
 }
 
 export interface StateWatchOptions<E> {
@@ -354,7 +356,8 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
       this.#enlist(watcher, 'resting');
       if (!watcher.paused) this.#nextDue = Math.min(this.#nextDue, watcher.next);
     } else if (this.#deferred.has(watcher)) this.#deliverDeferred(watcher);
-    else if (watcher.next < this.#source.compactRevision) this.#cancel(watcher, 'compacted');
+    else if (watcher.next < this.#source.compactRevision || this.#source.isInGap?.(watcher.next) === true)
+      this.#cancel(watcher, 'compacted');
     else if (watcher.next === this.#told + 1) {
       this.#delist(watcher);
       this.#join(watcher);

@@ -169,6 +169,13 @@ export class VersionedStore<K, V extends Version<K, V>> {
     return true;
   }
 
+  /** Advances to a later revision without a change, for example after a restore. */
+  skipTo(revision: number): void {
+    assert(this.#changes === 0, 'cannot skip revisions in the middle of a transaction');
+    assert(Number.isSafeInteger(revision) && revision >= this.#revision, `cannot skip to revision ${revision}`);
+    this.#revision = revision;
+  }
+
   /** Makes the revisions below `revision` unreadable. */
   compact(revision: number): 'done' | 'compacted' | 'future' {
     assert(this.#changes === 0, 'cannot compact in the middle of a transaction');

@@ -1,6 +1,6 @@
 export type { Mutant, Plan } from './mutant.ts';
 export { mutants } from './mutants.ts';
-export { applyMutation, type Mutation } from './mutation.ts';
+export { applyMutation, type Mutation, partsOf } from './mutation.ts';
 export {
   brokenPipelines,
   damagedVoter,

@@ -4,6 +4,12 @@ import type { Mutant } from './mutant.ts';
 import * as plans from './plans.ts';
 
 const RULES = 'patterns/src/consensus/raft/rules.ts';
+/** Members also ignore the votes of a node without their history id, such as one with a new disk. */
+const WITHOUT_HISTORIES = {
+  file: 'cluster/src/raft/histories/group-history.ts',
+  find: 'if (this.#own.isSettled) return isSame || isPreVoteOfEmpty;',
+  replace: 'return true;',
+};
 
 export const mutants: readonly Mutant[] = [
   {
@@ -133,8 +139,9 @@ export const mutants: readonly Mutant[] = [
     name: 'new-disk-votes',
     story: 'A member whose disk was replaced votes for any candidate, as if the cluster were new.',
     file: RULES,
-    find: 'return lastIndex === 0;',
+    find: 'return entries === 0;',
     replace: 'return true;',
+    elsewhere: WITHOUT_HISTORIES,
     plan: plans.forgetfulVoter,
     seed: '1',
     checks: ['leader-completeness', 'committed-stays', 'state-machine-safety', 'durability'],
@@ -145,6 +152,7 @@ export const mutants: readonly Mutant[] = [
     file: RULES,
     find: 'return preVote || isEmptyFounder;',
     replace: 'return preVote;',
+    elsewhere: WITHOUT_HISTORIES,
     plan: plans.forgetfulPair,
     seed: '500',
     checks: ['election-safety', 'leader-completeness', 'committed-stays', 'state-machine-safety', 'durability'],

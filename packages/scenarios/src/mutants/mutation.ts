@@ -11,6 +11,14 @@ export interface Mutation extends Replacement {
   readonly file: string;
   /** Further replacements in the same file, when several checks prevent the bug. */
   readonly also?: readonly Replacement[];
+  /** A replacement in another file, when a check there prevents the bug too. */
+  readonly elsewhere?: Replacement & { readonly file: string };
+}
+
+/** Returns one mutation for each file that changes. */
+export function partsOf(mutation: Mutation): readonly Mutation[] {
+  const { name, elsewhere } = mutation;
+  return elsewhere === undefined ? [mutation] : [mutation, { name, ...elsewhere }];
 }
 
 /** Returns the source of the mutation's file with the bug. Throws unless each `find` text occurs exactly once. */

@@ -5,6 +5,7 @@ import type { DataNode } from '@quorate/cluster/store';
 import type { Env } from '@quorate/env';
 import { sleep } from '@quorate/env/async';
 import type { SeededStream } from '@quorate/sim/random';
+import type { RisingNumbers } from './rising-numbers.ts';
 
 const MEAN_PAUSE_MS = 150;
 const TIMEOUT_MS = 3000;
@@ -56,10 +57,12 @@ export class Load {
   }
 
   /** Each transaction writes to both ends of the key space, and so to two ranges. */
-  async writeThrough(env: Env, client: Client): Promise<void> {
+  async writeThrough(env: Env, client: Client, numbers: RisingNumbers): Promise<void> {
     await Promise.all([
-      this.#repeat(env, 'core', (n) => client.put(`n/${n}`, 'x')),
-      this.#repeat(env, 'kv', (n) => client.kv().atomic().set(['a', n], n).set(['z', n], n).commit()),
+      this.#repeat(env, 'core', (n) => numbers.revision(() => client.put(`n/${n}`, 'x'))),
+      this.#repeat(env, 'kv', (n) =>
+        numbers.versionstamp(() => client.kv().atomic().set(['a', n], n).set(['z', n], n).commit()),
+      ),
     ]);
   }
 

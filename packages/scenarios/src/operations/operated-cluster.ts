@@ -1,5 +1,13 @@
 /** Members that run all three stores on simulated machines, put together as `quorate serve` does it. */
-import { type CoreNode, CRDT_DIRECTORY, restoreBackup, startCoreNode } from '@quorate/cluster/node';
+import { CoreError } from '@quorate/cluster/client';
+import {
+  type CoreNode,
+  CRDT_DIRECTORY,
+  NodeConfigError,
+  recoverDataDirectory,
+  restoreBackup,
+  startCoreNode,
+} from '@quorate/cluster/node';
 import type { RangesConfig } from '@quorate/cluster/ranges';
 import { DataNode, StoreDisk } from '@quorate/cluster/store';
 import type { Env } from '@quorate/env';
@@ -17,7 +25,7 @@ const CRDT_TIMES = { replaceMs: 4000, handoffTimeoutMs: 2000 };
 
 export interface Running {
   readonly node: CoreNode;
-  readonly data: DataNode;
+  readonly data: DataNode | undefined;
 }
 
 interface Member {
@@ -37,6 +45,13 @@ export class OperatedCluster {
   readonly running: Map<string, Running> = new Map();
   /** The members that the operator has taken out of service. */
   readonly inMaintenance: Set<string> = new Set();
+  /** The members on which `quorate restore` or `quorate recover` is running. */
+  readonly inCommand: Set<string> = new Set();
+  /**
+   * Whether the operator has left the manual. Members may then refuse to start. They also start without CRDT stores,
+   * which merge by design and cost the most to simulate.
+   */
+  isCareless = false;
   readonly #members = new Map<string, Member>();
   readonly #world: World;
   readonly #options: OperatedClusterOptions;
@@ -73,7 +88,7 @@ export class OperatedCluster {
   /** Starts a member, unless it is running. */
   start(name: string): void {
     const [machine, member] = [this.machine(name), this.#members.get(name)];
-    if (member !== undefined && !machine.isRunning) machine.start((env) => this.#main(env, machine, member));
+    if (member !== undefined && !machine.isRunning) machine.start((env) => this.#main(env, machine));
   }
 
   /** Starts a new member with `join`. */
@@ -96,15 +111,36 @@ export class OperatedCluster {
   /** Runs `quorate restore` on the empty disk of a member, and then starts it. `attempt` is as in that command. */
   restore(name: string, backup: readonly Uint8Array[], attempt: string): void {
     const initialCluster = addressesOf(this.names);
-    const member = { how: { initialCluster }, isFounder: false };
-    this.#members.set(name, member);
     async function* chunks(): AsyncGenerator<Uint8Array, void> {
       for (const chunk of backup) yield chunk.slice();
     }
+    this.#startAfter(name, initialCluster, (env) =>
+      restoreBackup(env, { name, dataDirectory: DATA, initialCluster, origin: attempt }, chunks()),
+    );
+  }
+
+  /** Runs `quorate recover` on a stopped member, and then starts it. */
+  recover(name: string): void {
+    const initialCluster = addressesOf([name]);
+    this.#startAfter(name, initialCluster, async (env) => {
+      const openEngine = (directory: string) => this.#engines.open(env, name, directory);
+      await recoverDataDirectory(env, { name, dataDirectory: DATA, initialCluster, openEngine });
+    });
+  }
+
+  #startAfter(name: string, initialCluster: Record<string, string>, command: (env: Env) => Promise<unknown>): void {
     const machine = this.machine(name);
+    this.inCommand.add(name);
     machine.start(async (env) => {
-      await restoreBackup(env, { name, dataDirectory: DATA, initialCluster, origin: attempt }, chunks());
-      return this.#main(env, machine, member);
+      try {
+        await command(env);
+        this.#members.set(name, { how: { initialCluster }, isFounder: false });
+      } catch (error) {
+        // An empty directory has nothing to recover.
+        if (!(this.isCareless && error instanceof NodeConfigError)) throw error;
+      }
+      this.inCommand.delete(name);
+      return this.#main(env, machine);
     });
   }
 
@@ -113,8 +149,19 @@ export class OperatedCluster {
     this.#members.set(name, member);
   }
 
-  async #main(env: Env, machine: SimNode, { how }: Member): Promise<AsyncDisposable> {
-    const { name } = machine;
+  async #main(env: Env, machine: SimNode): Promise<AsyncDisposable | undefined> {
+    try {
+      return await this.#serve(env, machine.name);
+    } catch (error) {
+      // A member that has joined cannot return with an empty disk.
+      if (!(this.isCareless && error instanceof CoreError && error.code === 'member-exists')) throw error;
+      return undefined;
+    }
+  }
+
+  async #serve(env: Env, name: string): Promise<AsyncDisposable> {
+    const { how } = this.#members.get(name)!;
+    const hasCrdt = !this.isCareless;
     const { ranges, hasEngine, onStarted, onFatal } = this.#options;
     let data: DataNode | undefined;
     const node = await startCoreNode(env, {
@@ -126,9 +173,23 @@ export class OperatedCluster {
         raft: { ...RANGE_RAFT, ...ranges.raft },
         openEngine: hasEngine ? (directory) => this.#engines.open(env, name, directory) : undefined,
       },
-      crdt: () => data,
+      ...(hasCrdt && { crdt: () => data }),
     });
     void node.fatal.then((reason) => onFatal(name, reason));
+    if (hasCrdt) data = await this.#startCrdtStores(env, name, node);
+    const running = { node, data };
+    this.running.set(name, running);
+    onStarted(env, running);
+    return {
+      [Symbol.asyncDispose]: async () => {
+        this.running.delete(name);
+        await running.data?.stop();
+        await node.stop();
+      },
+    };
+  }
+
+  async #startCrdtStores(env: Env, name: string, node: CoreNode): Promise<DataNode> {
     const disk = await StoreDisk.open(env, {
       cluster: TOKEN,
       directories: [`${DATA}/${CRDT_DIRECTORY}`],
@@ -136,7 +197,7 @@ export class OperatedCluster {
     });
     const listen = { host: name, port: DATA_PORT };
     const seeds = this.names.map((each) => `${each}:${DATA_PORT}`);
-    data = await DataNode.start(env, {
+    return DataNode.start(env, {
       cluster: TOKEN,
       listen,
       advertise: listen,
@@ -145,16 +206,6 @@ export class OperatedCluster {
       core: node.core,
       ...CRDT_TIMES,
     });
-    const running = { node, data };
-    this.running.set(name, running);
-    onStarted(env, running);
-    return {
-      [Symbol.asyncDispose]: async () => {
-        this.running.delete(name);
-        await running.data.stop();
-        await node.stop();
-      },
-    };
   }
 }
 

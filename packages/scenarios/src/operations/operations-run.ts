@@ -1,7 +1,7 @@
 /**
  * One simulation of an operator, derived from one seed. It performs the manual's procedures in random order, while all
  * three stores are written and members crash. No acknowledged write may be lost, except after a backup that is
- * restored.
+ * restored. Then it takes steps that the manual forbids, under which no member may mix two histories.
  */
 import type { Env } from '@quorate/env';
 import { sleep } from '@quorate/env/async';
@@ -9,9 +9,11 @@ import type { SeededStream } from '@quorate/sim/random';
 import { World } from '@quorate/sim/world';
 import { nodeNames } from '../core/core-cluster.ts';
 import { type Violation, Violations } from '../core/violations.ts';
+import { CarelessOperator } from './careless-operator.ts';
 import { connectTo, Load } from './load.ts';
-import { OperatedCluster } from './operated-cluster.ts';
+import { OperatedCluster, type Running } from './operated-cluster.ts';
 import { Operator, PROCEDURES, type Procedure, Stuck } from './operator.ts';
+import { RisingNumbers } from './rising-numbers.ts';
 
 const FOUNDERS = 3;
 const RUN_MS_MAX = 3_600_000;
@@ -23,7 +25,7 @@ const OUTAGE_MS = { least: 50, most: 2000 };
 export interface OperationsSeedOptions {
   /** Determines the whole run. */
   readonly seed: string;
-  /** The number of procedures to perform. */
+  /** The number of procedures to perform before the forbidden steps. */
   readonly steps: number;
   /** The procedures to choose from. Default: all. */
   readonly procedures?: readonly Procedure[] | undefined;
@@ -43,6 +45,8 @@ export interface OperationsSeedResult {
   readonly events: number;
   /** The procedures that were begun, in order. */
   readonly procedures: readonly Procedure[];
+  /** The steps that were then taken regardless of the manual, in order. */
+  readonly carelessSteps: readonly string[];
   /** The number of members that were killed or lost power. */
   readonly crashes: number;
   /** The number of acknowledged writes. */
@@ -59,6 +63,8 @@ export class OperationsRun {
   readonly #random: SeededStream;
   readonly #load: Load;
   readonly #cluster: OperatedCluster;
+  readonly #numbers: RisingNumbers;
+  readonly #careless: CarelessOperator;
   readonly #performed: Procedure[] = [];
   #crashes = 0;
   #mayCrash = false;
@@ -66,13 +72,11 @@ export class OperationsRun {
   /** Prepares the run. */
   constructor(options: OperationsSeedOptions) {
     const { seed, onLog } = options;
-    const crashed = (name: string, error: unknown): void =>
-      this.#violations.report('no-crash', `${name} crashed with ${error instanceof Error ? error.stack : error}`);
     const world = new World({
       seed,
       trace: 'off',
       onProcessError: ({ node, error }) => {
-        crashed(node, error);
+        this.#crashed(node, error);
         return 'exit';
       },
       onLog: ({ timeMs, node, message, fields }) =>
@@ -88,8 +92,16 @@ export class OperationsRun {
     this.#cluster = new OperatedCluster(world, nodeNames(FOUNDERS), {
       hasEngine: random.chance(0.5),
       ranges: { rangeBytesMax: random.pick([8000, 1_000_000]), raft: { snapshotEntries: random.pick([20, 1000]) } },
-      onStarted: (env, { data }) => void this.#load.writeOn(env, data).catch((error) => crashed('a writer', error)),
-      onFatal: crashed,
+      onStarted: (env, running) => this.#writeOn(env, running),
+      onFatal: (name, reason) => this.#crashed(name, reason),
+    });
+    this.#cluster.isCareless = options.steps === 0;
+    this.#numbers = new RisingNumbers((what) => this.#violations.report('rising-numbers', what));
+    this.#careless = new CarelessOperator({
+      cluster: this.#cluster,
+      random: world.stream('careless'),
+      violations: this.#violations,
+      numbers: this.#numbers,
     });
   }
 
@@ -106,11 +118,27 @@ export class OperationsRun {
     if (!isDone && !violations.any) violations.report('liveness', 'the operator has not finished');
     const { seed, digest, nowMs: simulatedMs, events } = world;
     const counts = { procedures: this.#performed, crashes: this.#crashes, writes: this.#load.writes };
-    return { seed, digest, simulatedMs, events, ...counts, violations: violations.found };
+    return {
+      seed,
+      digest,
+      simulatedMs,
+      events,
+      ...counts,
+      carelessSteps: this.#careless.steps,
+      violations: violations.found,
+    };
+  }
+
+  #crashed(name: string, error: unknown): void {
+    this.#violations.report('no-crash', `${name} crashed with ${error instanceof Error ? error.stack : error}`);
+  }
+
+  #writeOn(env: Env, { node, data }: Running): void {
+    const writing = this.#cluster.isCareless ? this.#careless.attend(env, node) : this.#load.writeOn(env, data!);
+    void writing.catch((error: unknown) => this.#crashed('a writer', error));
   }
 
   async #operate(env: Env): Promise<void> {
-    const { steps, procedures = PROCEDURES } = this.#options;
     const [cluster, load, random] = [this.#cluster, this.#load, this.#random];
     const application = this.#world.node('application');
     const stopApplications = (): (() => void) => {
@@ -120,28 +148,44 @@ export class OperationsRun {
     const operator = new Operator({ env, cluster, load, random, stopApplications });
     let check = 'liveness';
     try {
-      await operator.untilAllReady();
-      await operator.command('the first split', ({ ranges }) => ranges.split(['m']));
-      application.start(async (own) => load.writeThrough(own, await connectTo(own, () => cluster.endpoints)));
-      this.#mayCrash = true;
-      for (let step = 0; step < steps; step++) {
-        await sleep(env, random.pick([0, 0, 300, 1500]));
-        const possible = procedures.filter((each) => operator.canPerform(each));
-        // Some procedures need another before them, so they are preferred when they are possible.
-        const procedure = random.pick([...possible, ...possible.filter((each) => /restore|drain/.test(each))]);
-        this.#performed.push(procedure);
-        env.log.info(procedure);
-        await operator.perform(procedure);
+      if (this.#options.steps > 0) {
+        await this.#followManual(env, operator);
+        check = 'durability';
+        await this.#audit(operator);
+        check = 'liveness';
+        application.kill();
+        cluster.isCareless = true;
+        for (const [name, running] of cluster.running)
+          void cluster.machine(name).call(async (own) => this.#writeOn(own, running));
       }
-      this.#mayCrash = false;
-      load.end();
-      await operator.untilAllReady();
-      check = 'durability';
-      await this.#audit(operator);
+      await this.#careless.run(env, operator);
     } catch (error) {
       if (!(error instanceof Stuck)) throw error;
       this.#violations.report(check, error.message);
     }
+  }
+
+  async #followManual(env: Env, operator: Operator): Promise<void> {
+    const { steps, procedures = PROCEDURES } = this.#options;
+    const [cluster, load, random] = [this.#cluster, this.#load, this.#random];
+    await operator.untilAllReady();
+    await operator.command('the first split', ({ ranges }) => ranges.split(['m']));
+    this.#world
+      .node('application')
+      .start(async (own) => load.writeThrough(own, await connectTo(own, () => cluster.endpoints), this.#numbers));
+    this.#mayCrash = true;
+    for (let step = 0; step < steps; step++) {
+      await sleep(env, random.pick([0, 0, 300, 1500]));
+      const possible = procedures.filter((each) => operator.canPerform(each));
+      // Some procedures need another before them, so they are preferred when they are possible.
+      const procedure = random.pick([...possible, ...possible.filter((each) => /restore|drain/.test(each))]);
+      this.#performed.push(procedure);
+      env.log.info(procedure);
+      await operator.perform(procedure);
+    }
+    this.#mayCrash = false;
+    load.end();
+    await operator.untilAllReady();
   }
 
   async #audit(operator: Operator): Promise<void> {
@@ -152,7 +196,7 @@ export class OperationsRun {
     for (const name of this.#cluster.names) {
       let losses: readonly string[] | undefined;
       const hasAll = async (): Promise<boolean> => {
-        losses = await operator.on(name, ({ data }) => this.#load.lossesOn(data));
+        losses = await operator.on(name, ({ data }) => this.#load.lossesOn(data!));
         return losses?.length === 0;
       };
       await operator.until(`${name} has all CRDT data`, hasAll, 1000).catch((error: unknown) => {

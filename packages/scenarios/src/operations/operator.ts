@@ -88,6 +88,15 @@ export class Operator {
     return this.until('all members are ready', () => cluster.names.every((name) => cluster.isReady(name)));
   }
 
+  untilCommandsHaveEnded(): Promise<void> {
+    return this.until('restore and recover have ended', () => this.#cluster.inCommand.size === 0);
+  }
+
+  async takeBackup(): Promise<readonly Uint8Array[]> {
+    await this.#backUp();
+    return this.#backup!.chunks;
+  }
+
   /** Rejects with `Stuck` if the condition does not hold in time. */
   async until(what: string, holds: () => boolean | Promise<boolean>, pauseMs: number = POLL_MS): Promise<void> {
     const { env } = this.#parts;
@@ -97,12 +106,12 @@ export class Operator {
   }
 
   /** Runs `work` in a member's process. Resolves with undefined if it fails, or the process is or goes down. */
-  async on<T>(name: string, work: (running: Running) => Promise<T>): Promise<T | undefined> {
+  async on<T>(name: string, work: (running: Running, env: Env) => Promise<T>): Promise<T | undefined> {
     const running = this.#cluster.running.get(name);
     if (running === undefined) return undefined;
     let result: { readonly value: T | undefined } | undefined;
-    void this.#cluster.machine(name).call(async () => {
-      result = { value: await attempt(work(running)) };
+    void this.#cluster.machine(name).call(async (env) => {
+      result = { value: await attempt(work(running, env)) };
     });
     // Polling keeps the operator in its own process.
     await this.until(`${name} responds`, () => result !== undefined || this.#cluster.running.get(name) !== running);

@@ -7,7 +7,7 @@ import { BULKS, FAR, TEXT } from '../support/values.mjs';
 import { stored, storesOf } from './stores.mjs';
 
 /** Keys, history, a lease, users and roles. */
-async function core(endpoints, facts) {
+async function core(endpoints, facts, isRestored = false) {
   const client = await connect({ endpoints, user: 'root', password: 'root words' });
   const env = { QUORATE_ENDPOINTS: endpoints, QUORATE_USER: 'root', QUORATE_PASSWORD: 'root words' };
   const rowsOf = async (command) =>
@@ -17,7 +17,8 @@ async function core(endpoints, facts) {
       .map((line) => line.split(/\s+/));
   const text = async (key, options) => toText((await client.get(key, options))?.value ?? new Uint8Array());
   const { kvs, revision } = await client.range({ prefix: 'k/' });
-  same('revision', revision, facts.revision);
+  if (isRestored) same('the revision has risen', revision > facts.revision, true);
+  else same('revision', revision, facts.revision);
   same(
     'keys',
     Object.fromEntries(
@@ -148,7 +149,7 @@ async function snapshot(directory, facts) {
     `r=${address}`,
   ]);
   const node = await startNode({ name: 'r', dataDir, port: 35480, initialCluster: { r: address }, logLevel: 'error' });
-  await core(address, facts).finally(() => node.stop());
+  await core(address, facts, true).finally(() => node.stop());
 }
 
 async function embedded(directory, facts) {

@@ -1,6 +1,7 @@
 /** `compact`, `defrag` and `alarm`: reclaim space and resume writes. */
 
 import type { Client, CoreStatus } from '@quorate/cluster/client';
+import { revisionBefore } from '@quorate/cluster/core';
 import { Command } from 'commander';
 import { wholeNumber } from '../support/arguments.ts';
 import { writeError } from '../support/output.ts';
@@ -37,8 +38,8 @@ function compactCommand(): Command {
         command.error("error: a revision and '--keep <count>' cannot be used together");
       }
       process.exitCode = await withClient(flags, async (client, signal) => {
-        const { compactRevision } = await currentStatus(client, signal);
-        const upTo = revision ?? (await currentRevision(client, signal)) - (flags.keep ?? 0);
+        const { compactRevision, revisionGaps = [] } = await currentStatus(client, signal);
+        const upTo = revision ?? revisionBefore(await currentRevision(client, signal), flags.keep ?? 0, revisionGaps);
         // An explicit revision that is already compacted is reported as an error by the server. Otherwise this is a
         // no-op.
         if (revision === undefined && upTo <= Math.max(0, compactRevision)) {

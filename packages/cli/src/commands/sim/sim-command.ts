@@ -122,11 +122,16 @@ export function simCommand(): Command {
     .action(runKv);
   const operations = new Command('operations')
     .description(
-      'simulate restarts, disk replacements, membership changes, backups and restores under load; exits with 1 if a write is lost',
+      'simulate restarts, disk replacements, membership changes, backups and restores under load, and then steps that the manual forbids; exits with 1 if a guarantee is violated',
     )
     .option('--seeds <count>', 'number of runs, each with its own seed', wholeNumber(1, 1_000_000), 20)
     .option('--seed <seed>', 'first seed: a number, 0x…, or a full commit hash (default: random)', seed)
-    .option('--steps <count>', 'number of procedures in each run', wholeNumber(1, STEPS_MAX), 5)
+    .option(
+      '--steps <count>',
+      'number of procedures in each run, before the forbidden steps',
+      wholeNumber(0, STEPS_MAX),
+      5,
+    )
     .option('--json', 'print one line of JSON per run, with its digest', false)
     .action((typed: Pick<Typed, 'seeds' | 'seed' | 'json'> & { readonly steps: number }) =>
       untilInterrupted(typed.json, (output, signal) =>

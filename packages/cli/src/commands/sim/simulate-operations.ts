@@ -27,13 +27,14 @@ export async function simulateOperations(
     sums.seeds += 1;
     for (const name of ['simulatedMs', 'crashes', 'writes'] as const) sums[name] += result[name];
     sums.violations += result.violations.length;
+    const taken = [...result.procedures, ...result.carelessSteps.map((step) => `careless ${step}`)];
     add(
       procedures,
-      result.procedures.map((name) => [name, 1]),
+      taken.map((name) => [name, 1]),
     );
     if (json) out(JSON.stringify(result));
     else if (result.violations.length > 0) {
-      out(`seed ${seed}: ${result.procedures.join(', ')}`);
+      out(`seed ${seed}: ${taken.join(', ')}`);
       for (const { timeMs, check, what } of result.violations)
         out(`  ${(timeMs / 1000).toFixed(3)} s  ${check}: ${what}`);
       out(`  to reproduce: quorate sim operations --seeds 1 --seed ${seed} --steps ${steps}`);

@@ -24,6 +24,7 @@ import type {
   WatchMessage,
   WatchRequest,
 } from '../../protocol/requests.ts';
+import type { RevisionGap } from '../../protocol/revision-gaps.ts';
 import { checkRange, checkTxnTotal } from '../../protocol/validation.ts';
 import type { Proposal, StateMachine } from '../../raft/types.ts';
 import type { WatchHandle } from '../core.ts';
@@ -98,6 +99,16 @@ export class CoreMachine implements StateMachine {
   /** The compact revision, or −1 if nothing was ever compacted. */
   get compactRevision(): number {
     return this.#state.space.compactRevision;
+  }
+
+  /** The revisions that restores have skipped, unless they have been compacted since. */
+  get revisionGaps(): readonly RevisionGap[] {
+    return this.#state.space.gaps;
+  }
+
+  /** Whether the state was restored, and its revision has not been raised yet. See `SkipRevisionsCommand`. */
+  get hasOpenGap(): boolean {
+    return this.#state.space.hasOpenGap;
   }
 
   /** The size of keys, values and their overhead, which counts against the quota. Equal on all members. */

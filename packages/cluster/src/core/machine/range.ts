@@ -68,7 +68,7 @@ function revisionOf(space: KeySpace, request: RangeRequest, present: number): nu
   const asked = request.revision ?? 0;
   if (asked > present) return coreError('future-revision');
   const revision = asked <= 0 ? present : asked;
-  return revision < space.compactRevision ? coreError('compacted') : revision;
+  return revision < space.firstKeptFrom(revision) ? coreError('compacted') : revision;
 }
 
 function gatherMaxOf(request: RangeRequest): number {

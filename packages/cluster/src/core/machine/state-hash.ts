@@ -22,7 +22,7 @@ const SLICE_BYTES = 128 * 1024;
 export function* hashKeySpace(space: KeySpace, revision: number): Generator<undefined, StateHash | CoreError> {
   if (revision > space.revision) return coreError('future-revision');
   const upTo = revision <= 0 ? space.revision : revision;
-  if (upTo < space.compactRevision) return coreError('compacted');
+  if (upTo < space.firstKeptFrom(upTo)) return coreError('compacted');
   const frozen = space.freeze();
   try {
     const hash = yield* hashVersions(frozen, upTo);

@@ -177,7 +177,7 @@ function validateRange(space: KeySpace, request: RangeRequest): CoreError | unde
   const revision = request.revision ?? 0;
   if (revision === 0) return undefined;
   if (revision > space.revision) return coreError('future-revision');
-  return revision < space.compactRevision ? coreError('compacted') : undefined;
+  return revision < space.firstKeptFrom(revision) ? coreError('compacted') : undefined;
 }
 
 function* run(space: KeySpace, plan: Plan, reads: TxnReadBudget, meter: WorkMeter): Sliced<TxnResponse> {

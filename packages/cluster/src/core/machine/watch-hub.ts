@@ -187,8 +187,8 @@ export class WatchHub {
   }
 
   /** Returns the message for a notice, unless its events have to be rendered first. */
-  #cached({ variant, requiresPrevKv }: Subscriber, notice: Notice): WatchMessage | undefined {
-    if (notice.kind === 'canceled') return this.#canceled(notice);
+  #cached({ variant, requiresPrevKv, watcher }: Subscriber, notice: Notice): WatchMessage | undefined {
+    if (notice.kind === 'canceled') return this.#canceled(notice, watcher?.next ?? 0);
     if (notice.kind !== 'events') return notice;
     if (requiresPrevKv && this.#lacksPrevious(notice.events, variant)) {
       // The first revision whose events still have their previous versions.
@@ -225,9 +225,9 @@ export class WatchHub {
     return message;
   }
 
-  #canceled(notice: Notice & { kind: 'canceled' }): WatchMessage {
+  #canceled(notice: Notice & { kind: 'canceled' }, next: number): WatchMessage {
     const { revision, why } = notice;
-    const compactRevision = why === 'compacted' ? this.#space.compactRevision : undefined;
+    const compactRevision = why === 'compacted' ? this.#space.firstKeptFrom(next) : undefined;
     return { kind: 'canceled', revision, reason: REASONS[why], compactRevision };
   }
 }

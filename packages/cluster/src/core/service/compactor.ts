@@ -1,5 +1,6 @@
 import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
+import { revisionBefore } from '../../protocol/revision-gaps.ts';
 import type { CoreMachine } from '../machine/index.ts';
 import type { LeaderView } from './leader/leader-view.ts';
 
@@ -17,7 +18,10 @@ interface CompactorParts {
   readonly env: Pick<Env, 'clock' | 'timers' | 'log'>;
   readonly limits: HistoryLimits;
   readonly quotaBytes: number;
-  readonly machine: Pick<CoreMachine, 'revision' | 'compactRevision' | 'sizeBytes' | 'bytesBelow' | 'alarms'>;
+  readonly machine: Pick<
+    CoreMachine,
+    'revision' | 'compactRevision' | 'sizeBytes' | 'bytesBelow' | 'alarms' | 'revisionGaps'
+  >;
   readonly view: Pick<LeaderView, 'leads'>;
   readonly compact: (revision: number) => Promise<unknown>;
 }
@@ -74,7 +78,8 @@ export class Compactor implements Disposable {
 
   #surplus(compactRevision: number): number {
     if (this.#keepRevisions === 0) return 0;
-    const surplus = this.#parts.machine.revision - this.#keepRevisions;
+    const { revision, revisionGaps } = this.#parts.machine;
+    const surplus = revisionBefore(revision, this.#keepRevisions, revisionGaps);
     return surplus >= Math.max(compactRevision, 1) + this.#keepRevisions / LOOKS ? surplus : 0;
   }
 

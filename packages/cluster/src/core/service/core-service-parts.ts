@@ -16,8 +16,6 @@ export interface CoreServiceParts {
   readonly machine: ServedMachine;
   readonly transport: PeerTransport & {
     isReachable(peer: NodeId): boolean;
-    /** A peer's protocol version. Without this method, the common version stays at `PROTOCOL_VERSION_MIN`. */
-    versionOf?(peer: NodeId): number | undefined;
   };
   readonly clusterId: number;
   /** This node's member record. */

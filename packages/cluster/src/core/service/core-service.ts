@@ -241,6 +241,7 @@ export class CoreService implements UncheckedCore, CoreBackend {
       raft: group.status,
       revision: machine.revision,
       compactRevision: machine.compactRevision,
+      ...(machine.revisionGaps.length > 0 && { revisionGaps: machine.revisionGaps }),
       sizeBytes: machine.sizeBytes,
       quotaBytes: this.quotaBytes,
       alarms: machine.alarms,

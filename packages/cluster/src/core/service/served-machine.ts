@@ -1,18 +1,21 @@
-import type { Tasks } from '@quorate/env';
+import type { Clock, Env, Tasks } from '@quorate/env';
 import type { Proposal, StateMachine } from '../../raft/types.ts';
 import { CoreMachine } from '../machine/index.ts';
 import type { LeaseListener } from '../machine/leases/replicated-leases.ts';
+import { revisionFloorEntry } from './revision-floor.ts';
 
 /** Connects the state machine to its Raft group, and runs its background work and listeners on this node. */
 export class ServedMachine implements StateMachine {
   readonly machine: CoreMachine;
+  readonly #clock: Clock;
   readonly #tasks: Tasks;
   readonly #listeners: Set<() => void> = new Set();
   #leases: LeaseListener | undefined;
   #working = false;
 
   /** For `sliceUnits`, see `CoreMachineOptions`. */
-  constructor(tasks: Tasks, sliceUnits?: number) {
+  constructor({ clock, tasks }: Pick<Env, 'clock' | 'tasks'>, sliceUnits?: number) {
+    this.#clock = clock;
     this.#tasks = tasks;
     this.machine = new CoreMachine({
       leases: {
@@ -45,6 +48,10 @@ export class ServedMachine implements StateMachine {
 
   applyInSlices(index: number, data: Uint8Array, local: Proposal | undefined): Iterator<undefined, void> {
     return this.machine.applyInSlices(index, data, local);
+  }
+
+  openingEntry(): Uint8Array | undefined {
+    return revisionFloorEntry(this.machine, this.#clock);
   }
 
   applied(index: number): void {

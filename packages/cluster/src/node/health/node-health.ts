@@ -8,6 +8,7 @@ import {
   type NodeHealth,
   nodeHealthOf,
   notReady,
+  otherHistory,
   type StopAdvice,
   warning,
 } from '../../protocol/health.ts';
@@ -50,14 +51,21 @@ export class HealthMonitor {
 }
 
 /** With `becomesVoter`, the node is not ready as a learner, because the cluster tolerates no further failure yet. */
-export function coreSource(core: Core, rollCall: RollCall, becomesVoter: boolean): HealthSource {
+export function coreSource(
+  core: Core,
+  rollCall: RollCall,
+  becomesVoter: boolean,
+  rivals: () => readonly number[],
+): HealthSource {
   return {
     report() {
       const { status } = core;
       const report = coreHealthOf(status, core.isCurrent);
       const isLearner = status.raft.configuration.learners.some((id) => id === status.memberId);
-      if (!becomesVoter || !isLearner) return report;
-      return { ...report, problems: [...report.problems, notReady('joining', 'this node is not a voter yet')] };
+      const joining = becomesVoter && isLearner ? [notReady('joining', 'this node is not a voter yet')] : [];
+      const names = rivals().map((id) => rollCall.nameOf(id));
+      const split = otherHistory('the cluster', names, status.raft.leader !== undefined);
+      return { ...report, problems: [...split, ...report.problems, ...joining] };
     },
     async lossCost() {
       const { memberId } = core.status;

@@ -16,6 +16,8 @@ interface AddressRepairParts {
   readonly self: MemberRecord;
   /** The members as far as this node knows, including itself. */
   readonly members: () => readonly MemberRecord[];
+  /** Whether other members have another history, which this node must not write to. */
+  readonly hasRivals: () => boolean;
   readonly config: Pick<CoreNodeConfig, 'join' | 'joinUser'>;
 }
 
@@ -37,9 +39,9 @@ export class AddressRepair implements Disposable {
   }
 
   async #check(): Promise<void> {
-    const { env, self, members } = this.#parts;
+    const { env, self, members, hasRivals } = this.#parts;
     const recorded = members().find(({ id }) => id === self.id)?.peerAddress;
-    if (this.#state !== 'idle' || recorded === undefined || recorded === self.peerAddress) return;
+    if (this.#state !== 'idle' || recorded === undefined || recorded === self.peerAddress || hasRivals()) return;
     const fields = { node: self.name, recorded, address: self.peerAddress };
     this.#state = 'repairing';
     try {

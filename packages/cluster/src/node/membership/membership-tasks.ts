@@ -3,6 +3,7 @@ import type { ServedMachine } from '../../core/service/served-machine.ts';
 import type { MemberRecord } from '../../protocol/requests.ts';
 import type { RaftGroup } from '../../raft/index.ts';
 import type { NodeTransport } from '../../transport/index.ts';
+import { NO_HISTORY } from '../../wire/index.ts';
 import type { NodeContext } from '../node-context.ts';
 import { logMissingMembers } from '../waiting.ts';
 import { AddressRepair } from './address-repair.ts';
@@ -40,12 +41,14 @@ export function startMembershipTasks(node: NodeContext, parts: MembershipTaskPar
     self: ownRecord(config, nodeId, transport.address),
     // A node that no leader has ever reached has no member list, only what it was told when it joined.
     members: () => (service.members.length > 0 ? service.members : remembered),
+    hasRivals: () => transport.rivals.length > 0,
     config,
   });
   const watch = new RemovalWatch({
     env,
     core: service,
     clusterId: identity.clusterId,
+    isTrusted: (member) => group.history === NO_HISTORY || transport.sharesHistory(member),
     removed() {
       service.removed = true;
       const fields = { node: config.name, id: nodeId, cluster: identity.clusterId };
@@ -58,6 +61,7 @@ export function startMembershipTasks(node: NodeContext, parts: MembershipTaskPar
     group,
     members: () => service.members,
     isReachable: (member) => transport.isReachable(member),
+    rivals: () => transport.rivals,
     self: { id: nodeId, name: config.name },
   });
   node.onStop(async () => {

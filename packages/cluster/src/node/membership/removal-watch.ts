@@ -20,6 +20,8 @@ interface RemovalWatchParts {
   readonly env: Env;
   readonly core: Core;
   readonly clusterId: number;
+  /** Whether a member can speak for this node's cluster. A cluster that was founded again has the same id. */
+  readonly isTrusted: (member: NodeId) => boolean;
   /** Called once, when the leader confirms that this node is no longer a member. */
   readonly removed: () => void;
 }
@@ -73,9 +75,9 @@ export class RemovalWatch implements Disposable {
   }
 
   async #isRemovalConfirmed(): Promise<boolean> {
-    const { env, core, clusterId } = this.#parts;
+    const { env, core, clusterId, isTrusted } = this.#parts;
     const { memberId, name } = core.status;
-    const endpoints = otherAddresses(core);
+    const endpoints = otherAddresses(core, isTrusted);
     if (endpoints.length === 0) return false;
     try {
       await using client = await connect({ env, endpoints, clusterId, name, timeoutMs: ANSWER_WITHIN_MS });
@@ -94,7 +96,8 @@ export class RemovalWatch implements Disposable {
   }
 }
 
-function otherAddresses(core: Core): Address[] {
+function otherAddresses(core: Core, isTrusted: (member: NodeId) => boolean): Address[] {
   const { memberId } = core.status;
-  return core.members.flatMap(({ id, peerAddress }) => (id === memberId ? [] : (findAddress(peerAddress) ?? [])));
+  const others = core.members.filter(({ id }) => id !== memberId && isTrusted(NodeId.of(id)));
+  return others.flatMap(({ peerAddress }) => findAddress(peerAddress) ?? []);
 }

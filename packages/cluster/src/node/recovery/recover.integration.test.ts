@@ -37,8 +37,8 @@ async function outcome(directory: string): Promise<'refused' | 'old' | 'new' | '
     await using node = await start(directory);
     await using client = await node.client({ timeoutMs: 20_000 });
     const { clusterId } = node.status;
-    const { revision } = await client.range('k0');
-    if (revision !== REVISION) return 'other';
+    const { kvs } = await client.range({ prefix: 'k' });
+    if (Math.max(...kvs.map(({ modRevision }) => modRevision)) !== REVISION) return 'other';
     return clusterId === oldClusterId ? 'old' : 'new';
   } catch (error) {
     return /quorate recover was interrupted/.test((error as Error).message) ? 'refused' : 'other';

@@ -5,12 +5,12 @@
  * out first and moved in last. No node starts without it, and every step can be repeated after a crash.
  */
 import { type Disk, DiskError } from '@quorate/env';
-import { RECOVERY_PLAN } from '../../storage/index.ts';
+import { HISTORY_FILE, RECOVERY_PLAN } from '../../storage/index.ts';
 
 const STAGING = RECOVERY_PLAN.slice(0, RECOVERY_PLAN.indexOf('/'));
 const OWNER_FILE = 'quorate.json';
 /** The other entries that belong to a cluster. A new directory may lack some of them. */
-const CONTENT = ['begun', 'members.json', 'origin.json', 'snapshots', 'log', 'ranges'] as const;
+const CONTENT = ['begun', HISTORY_FILE, 'members.json', 'origin.json', 'snapshots', 'log', 'ranges'] as const;
 /** The new content assumed for plans from earlier releases, which did not list it. */
 const LEGACY_CONTENT: readonly string[] = ['origin.json', 'snapshots', 'log'];
 

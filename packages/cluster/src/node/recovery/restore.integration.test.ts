@@ -45,7 +45,7 @@ async function outcome(directory: string): Promise<'refused' | 'whole' | 'empty'
   try {
     await using node = await start(directory);
     const { revision } = node.status;
-    return revision === REVISION ? 'whole' : revision === 1 ? 'empty' : 'other';
+    return revision >= REVISION ? 'whole' : revision === 1 ? 'empty' : 'other';
   } catch (error) {
     return (error as { code?: string }).code === 'foreign' ? 'refused' : 'other';
   }

@@ -27,7 +27,7 @@ const CORE_GROUP: GroupId = GroupId.of(0);
  *
  * Restore the same backup on every founding member. The cluster id depends on the members, the token and the backup, so
  * members that were restored differently refuse each other. Use a new token to restore the same backup as a separate
- * cluster.
+ * cluster. New revisions are higher than all that an earlier cluster has issued.
  *
  * Rejects with `NodeConfigError` or `CoreError` `corrupt` before anything is written. After a `StorageError` or
  * `DiskError`, remove the directory; no node will start with it.

@@ -31,6 +31,7 @@ export const Kind = {
   onBehalf: 16,
   advance: 17,
   drain: 18,
+  skipRevisions: 19,
   range: 20,
   /** The remaining codes occur only in responses. */
   member: 21,

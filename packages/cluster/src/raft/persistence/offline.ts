@@ -2,12 +2,12 @@
 import type { Env, Log } from '@quorate/env';
 import { nextTurn } from '@quorate/env/async';
 import type { Configuration, SnapshotMark } from '@quorate/patterns/consensus/raft';
-import { type GroupId, type LogStoreOptions, openLogStore, type SnapshotStore } from '../../storage/index.ts';
+import { type GroupId, type LogOwner, NEW_DISK, openLogStore, type SnapshotStore } from '../../storage/index.ts';
 import type { StateMachine } from '../types.ts';
-import { recover, restoreMachine, type Stores } from './restart.ts';
+import { FOUNDING_INDEX, recover, restoreMachine, type Stores } from './restart.ts';
 
-/** The index of a founding snapshot. It is above 0, so that a member with an empty log is sent the snapshot first. */
-export const FOUNDING_INDEX = 1;
+export { FOUNDING_INDEX };
+
 const FOUNDING_TERM = 1;
 const NO_MEMBERS: Configuration = { voters: [], outgoing: [], learners: [], learnersNext: [] };
 /** After this many entries, the event loop gets a turn. */
@@ -49,7 +49,7 @@ export async function replayGroup(
     await nextTurn(env);
   }
   const committed = Math.max(mark.index, stores.log.recovered.get(group)?.commit ?? 0);
-  return { lastIndex, uncommitted: Math.max(0, lastIndex - committed), damage };
+  return { lastIndex, uncommitted: Math.max(0, lastIndex - committed), damage: restart.founding ? undefined : damage };
 }
 
 /** Stores the state with which a new group begins. Returns its mark, for `beginLog`. */
@@ -72,17 +72,20 @@ export async function writeFoundingSnapshot(
   return mark;
 }
 
-/** Creates a log in which each group is intact, and continues after its founding snapshot. */
+/**
+ * Creates a log in which each group continues after its founding snapshot. It counts as a new disk, because the same
+ * backup may be restored again on a member that has voted.
+ */
 export async function beginLog(
   env: Parameters<typeof openLogStore>[0],
   path: string,
-  options: LogStoreOptions,
+  owner: LogOwner,
   marks: ReadonlyMap<GroupId, SnapshotMark>,
 ): Promise<void> {
-  const log = await openLogStore(env, path, options);
+  const log = await openLogStore(env, path, { ...owner, loss: NEW_DISK });
   const requests = Array.from(marks, ([group, restart]) => {
     const state = { term: restart.term, vote: undefined };
-    return { group, restart, entries: [], state, commit: restart.index, repaired: true };
+    return { group, restart, entries: [], state, commit: restart.index };
   });
   try {
     await new Promise<void>((resolve, reject) => {

@@ -4,6 +4,8 @@ import { damageReason } from '../../storage/first-start.ts';
 import type { GroupId, LogStore, PersistRequest, RecoveredGroup, SnapshotStore } from '../../storage/types.ts';
 import type { StateMachine } from '../types.ts';
 
+/** The index of a founding snapshot. It is above 0, so that a member with an empty log is sent the snapshot first. */
+export const FOUNDING_INDEX = 1;
 const FRESH: HardState = { term: 0, vote: undefined };
 /** Bytes of a snapshot read at a time. */
 const READ_BYTES = 256 * 1024;
@@ -47,7 +49,7 @@ export function recover(group: GroupId, stores: Stores, initial: Configuration, 
       : (missing(found, mark) ?? unreadable(stores.snapshots.damaged.get(group), found));
   const reason = damageReason(damage);
   // A node that has voted but has no entries is still taking part in the cluster's first election.
-  const founding = reason !== 'data-loss' && mark.index === 0 && entries.length === 0;
+  const founding = reason !== 'data-loss' && mark.index <= FOUNDING_INDEX && entries.length === 0;
   if (reason === 'new-disk' && !founding) {
     log.warn('this node started with an empty disk and has not caught up yet: until then it neither votes nor leads', {
       group,

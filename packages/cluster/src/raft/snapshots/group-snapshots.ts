@@ -46,8 +46,10 @@ export class GroupSnapshots {
     this.#receiver = new SnapshotReceiver(parts.env, parts.snapshots, {
       resumes: parts.resumesSnapshots ?? true,
       has: (id, index) => (parts.group(id)?.status.commitIndex ?? 0) >= index,
-      objection: (id) => {
-        if (this.#stopped || parts.group(id) === undefined) return 'the receiving node does not host this Raft group';
+      objection: (id, from) => {
+        const group = parts.group(id);
+        if (this.#stopped || group === undefined) return 'the receiving node does not host this Raft group';
+        if (!group.acceptsSnapshotFrom(from)) return "the receiving node has not learned the sender's history yet";
         return this.#taking.has(id) ? 'the receiving node is taking a snapshot of its own' : undefined;
       },
       received: (id, from, term, mark) => parts.group(id)?.enqueue({ kind: 'snapshot-received', from, term, mark }),

@@ -16,7 +16,7 @@ interface ReceiverOwner {
   /** Whether the group has already committed this index. */
   has(group: GroupId, index: number): boolean;
   /** Why the group cannot receive a snapshot now, or `undefined` if it can. */
-  objection(group: GroupId): string | undefined;
+  objection(group: GroupId, from: NodeId): string | undefined;
   /** Called when the snapshot is durable. */
   received(group: GroupId, from: NodeId, term: number, mark: SnapshotMark): void;
   /** Called when the snapshot could not be written. */
@@ -98,7 +98,7 @@ export class SnapshotReceiver {
     if (this.#owner.has(group, offer.mark.index)) return { kind: 'done' };
     const objection = this.#opening.has(group)
       ? 'the receiving node is starting or finishing another transfer for this group'
-      : this.#owner.objection(group);
+      : this.#owner.objection(group, from);
     if (objection !== undefined) return rejected(objection);
     const known = this.#receptions.get(group);
     if (known !== undefined) {

@@ -7,6 +7,7 @@
 
 import type { Env } from '@quorate/env';
 import type { Instant } from '@quorate/patterns/base';
+import { FOUNDING_INDEX } from '../../raft/persistence/offline.ts';
 import type { RollCall } from '../../raft/roll-call.ts';
 import { DIRECTORY_GROUP, type Directory, type Transfer } from '../protocol/directory.ts';
 import {
@@ -24,7 +25,7 @@ import type { Router } from '../routing/router.ts';
 import type { Settings } from '../settings.ts';
 import { Jobs, type Spawn } from '../support/jobs.ts';
 import type { Leadership } from '../support/leadership.ts';
-import { Oracle } from '../time/oracle.ts';
+import { boundAfterRestore, Oracle } from '../time/oracle.ts';
 import type { Timestamps } from '../time/timestamps.ts';
 import { administer, statusOf } from './administration.ts';
 import type { ClusterView } from './cluster-view.ts';
@@ -81,6 +82,8 @@ export interface DirectoryLeaderParts {
 export class DirectoryLeader {
   readonly #parts: DirectoryLeaderParts;
   readonly #oracle: Oracle;
+  /** The bound that this leader starts above. Each change carries it, because the next leader may not know it. */
+  readonly #firstBoundMs: number;
   readonly #horizon: Horizon;
   readonly #nodes: NodeReports;
   readonly #since: Instant;
@@ -97,7 +100,10 @@ export class DirectoryLeader {
     this.#parts = parts;
     this.#jobs = new Jobs(parts.spawn);
     const persist = (boundMs: number): Promise<boolean> => machine.propose(leadership, { boundMs });
-    this.#oracle = new Oracle({ clock: env.clock, leadership, boundMs: machine.boundMs, persist });
+    const isUnchanged = !machine.hasApplied && leadership.group.status.snapshotIndex === FOUNDING_INDEX;
+    const isRestored = isUnchanged && machine.directory !== undefined;
+    this.#firstBoundMs = Math.max(machine.boundMs, isRestored ? boundAfterRestore(env.clock) : 0);
+    this.#oracle = new Oracle({ clock: env.clock, leadership, boundMs: this.#firstBoundMs, persist });
     this.#horizon = new Horizon(env.clock, parts.settings.retentionMs);
     this.#nodes = new NodeReports(env.clock, parts.peers);
     this.#since = env.clock.monotonic();
@@ -199,7 +205,8 @@ export class DirectoryLeader {
 
   async #commit(next: Directory): Promise<boolean> {
     const { machine, leadership, env } = this.#parts;
-    if (!(await machine.propose(leadership, { directory: next })) || leadership.isOver) return false;
+    const change = { directory: next, boundMs: this.#firstBoundMs };
+    if (!(await machine.propose(leadership, change)) || leadership.isOver) return false;
     const directory = machine.directory!;
     env.log.debug('the directory of ranges has changed', { version: next.version, groups: next.groups.length });
     for (const id of this.#finished.keys())

@@ -34,6 +34,8 @@ interface DirectoryProposal extends Proposal {
 export class DirectoryMachine implements StateMachine {
   boundMs = 0;
   directory: Directory | undefined;
+  /** Whether an entry has been applied since this process started. */
+  hasApplied = false;
 
   /** Resolves with true if the change is known to have been applied. */
   propose(leadership: Leadership, change: Partial<DirectoryRecord>): Promise<boolean> {
@@ -46,6 +48,7 @@ export class DirectoryMachine implements StateMachine {
 
   apply(_index: number, data: Uint8Array, local: Proposal | undefined): void {
     const { boundMs, directory } = recordCodec.read(new ByteReader(data));
+    this.hasApplied = true;
     this.boundMs = Math.max(this.boundMs, boundMs);
     const isNext = directory?.version === (this.directory?.version ?? 0) + 1;
     if (isNext) this.directory = directory;

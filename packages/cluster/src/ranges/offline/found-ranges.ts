@@ -8,7 +8,7 @@ import type { Env } from '@quorate/env';
 import type { NodeId, SnapshotMark } from '@quorate/patterns/consensus/raft';
 import { beginLog, FOUNDING_INDEX, writeFoundingSnapshot } from '../../raft/persistence/offline.ts';
 import { makeDurableDirectory } from '../../storage/durable-directory.ts';
-import { GroupId, type LogOwner, NEW_DISK, openSnapshotStore } from '../../storage/index.ts';
+import { GroupId, type LogOwner, openSnapshotStore } from '../../storage/index.ts';
 import { DirectoryMachine } from '../directory/directory-machine.ts';
 import { RangeSnapshots } from '../machine/range-snapshots.ts';
 import { RangeState } from '../machine/range-state.ts';
@@ -75,8 +75,7 @@ export async function foundRanges(
   machine.boundMs = boundMs;
   machine.directory = { version: 1, timestamps: plan.timestamps, nextGroup, groups, transfers: [], draining: [] };
   await store(directoryGroup, machine.snapshot());
-  // As in any log of the ranges, a replica that is added later must start as if its disk had been replaced.
-  await beginLog(env, `${path}/log`, { ...owner, loss: NEW_DISK }, marks);
+  await beginLog(env, `${path}/log`, owner, marks);
   // A node with an engine moves the keys there at its first start.
   await saveManifest(env.disk, path, { version: 1, nextSlot: replicas.length + 1, hasEngine: false, replicas });
   return keys;

@@ -1,5 +1,12 @@
 /** Adapts the node's transport and stores to a second Raft host, whose groups come and go. */
-import type { GroupId, LogStore, RecoveredGroup, SnapshotReader, SnapshotStore } from '../../storage/types.ts';
+import type {
+  GroupId,
+  HistoryStore,
+  LogStore,
+  RecoveredGroup,
+  SnapshotReader,
+  SnapshotStore,
+} from '../../storage/types.ts';
 import { Channels } from '../../transport/channels.ts';
 import type { Channel, PeerTransport } from '../../transport/types.ts';
 
@@ -18,6 +25,7 @@ export function onRangeChannels(transport: PeerTransport): PeerTransport {
     receive: (channel, handler) => transport.receive(own(channel), handler),
     request: (to, channel, ...rest) => transport.request(to, own(channel), ...rest),
     answer: (channel, handler) => transport.answer(own(channel), handler),
+    versionOf: (peer) => transport.versionOf?.(peer),
     onReachable: (listener) => transport.onReachable(listener),
     close: async () => {},
   };
@@ -44,6 +52,13 @@ export function logBySlot(log: LogStore, slots: Slots): LogStore {
       ),
     release: (group, index) => log.release(slots.get(group)!, index),
     close: () => log.close(),
+  };
+}
+
+export function historiesBySlot(histories: HistoryStore, slots: Slots): HistoryStore {
+  return {
+    get: (group) => histories.get(slots.get(group)!),
+    set: (group, id) => histories.set(slots.get(group)!, id),
   };
 }
 

@@ -2,6 +2,7 @@
  * The ranges' part of a node's data directory, and the Raft host that runs on it:
  *
  *     ranges/replicas.json   the manifest
+ *     ranges/history.json    the founding that each replica comes from
  *     ranges/log/            one write-ahead log for all replicas, so that they share each fsync
  *     ranges/snapshots/      one snapshot per replica
  *     ranges/engine/         the keys, if they are kept on disk
@@ -14,6 +15,7 @@ import { type GroupOptions, type RaftCounters, type RaftGroup, RaftHost, type St
 import { makeDurableDirectory } from '../../storage/durable-directory.ts';
 import {
   GroupId,
+  HistoryFile,
   type LogOwner,
   type LogStore,
   type LogStoreOptions,
@@ -29,7 +31,7 @@ import { EngineSpace, type RangeEngine } from '../machine/engine.ts';
 import { RangeMachine } from '../machine/range-machine.ts';
 import type { RangesConfig } from '../settings.ts';
 import { bufferSnapshot } from './buffered-snapshot.ts';
-import { logBySlot, onRangeChannels, snapshotsBySlot } from './host-ports.ts';
+import { historiesBySlot, logBySlot, onRangeChannels, snapshotsBySlot } from './host-ports.ts';
 import { type Manifest, type ReplicaRecord, saveManifest } from './manifest.ts';
 
 const MIB = 1024 * 1024;
@@ -44,12 +46,15 @@ export interface ReplicaStorageParts {
   readonly transport: PeerTransport;
   readonly config: RangesConfig;
   readonly logOptions?: Omit<LogStoreOptions, keyof LogOwner> | undefined;
+  /** See `RaftHostParts.histories`. */
+  readonly mayDrawHistory: () => boolean;
   readonly onFatal: (reason: Error) => void;
 }
 
 interface Opened {
   readonly log: LogStore;
   readonly snapshots: SnapshotStore;
+  readonly histories: HistoryFile;
   readonly engine: RangeEngine | undefined;
 }
 
@@ -75,12 +80,13 @@ export class ReplicaStorage {
     const manifest = { version: 0, nextSlot: 1, replicas: [], ...found, hasEngine };
     if (found !== undefined && found.hasEngine !== hasEngine) await saveManifest(env.disk, path, manifest);
     const snapshots = await openSnapshotStore(env, `${path}/snapshots`, owner);
+    const histories = await HistoryFile.open(env.disk, path, owner.clusterId);
     const loss = manifest.replicas.length === 0 ? NEW_DISK : `${path}/log is gone`;
     const { segmentBytes } = hasEngine ? WITH_ENGINE : IN_MEMORY;
     const log = await openLogStore(env, `${path}/log`, { segmentBytes, ...parts.logOptions, ...owner, loss });
     try {
       const engine = await config.openEngine?.(`${path}/engine`);
-      return new ReplicaStorage(parts, { log, snapshots, engine }, manifest);
+      return new ReplicaStorage(parts, { log, snapshots, histories, engine }, manifest);
     } catch (error) {
       await log.close();
       throw error;
@@ -98,6 +104,7 @@ export class ReplicaStorage {
       transport: onRangeChannels(transport),
       log: logBySlot(opened.log, this.#slots),
       snapshots: snapshotsBySlot(opened.snapshots, this.#slots, (group) => this.#fullSnapshot(group)),
+      histories: { store: historiesBySlot(opened.histories, this.#slots), mayDraw: parts.mayDrawHistory },
       logBytesMax: this.#sizes.logBytesMax,
       resumesSnapshots: false,
       onFatal,
@@ -156,6 +163,7 @@ export class ReplicaStorage {
   async erase(slot: number): Promise<void> {
     const { disk } = this.#parts.env;
     this.#opened.log.discard?.(GroupId.of(slot));
+    this.#opened.histories.discard(GroupId.of(slot));
     await this.spaceOf(slot)?.clearSlot();
     const directory = `${this.#parts.path}/snapshots/group-${slot}`;
     if (!(await disk.exists(directory))) return;
@@ -166,6 +174,7 @@ export class ReplicaStorage {
   async close(): Promise<void> {
     await this.#host.stop();
     for (const machine of this.#machines.values()) if (machine instanceof RangeMachine) await machine.settled();
+    await this.#opened.histories.close();
     await this.#opened.log.close();
     await this.#opened.engine?.close();
   }

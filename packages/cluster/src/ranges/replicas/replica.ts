@@ -69,6 +69,11 @@ export class Replica {
     return this.#parts.group.status;
   }
 
+  /** The nodes whose replicas come from another founding of the group. */
+  get rivals(): readonly number[] {
+    return this.#parts.group.rivals;
+  }
+
   /** Whether this replica has applied all that was committed before it started. If that is unknown, it finds out. */
   hasCaughtUp(): boolean {
     if (this.#freshness !== 'unknown') return this.#freshness === 'confirmed';

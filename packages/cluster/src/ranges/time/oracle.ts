@@ -12,6 +12,11 @@ import type { Leadership } from '../support/leadership.ts';
 
 /** How far ahead the bound is placed. */
 const RESERVE_MS = 2000;
+/**
+ * How far timestamps are assumed to lead the wall clock. Each new leader starts up to `RESERVE_MS` ahead, and then lets
+ * the clock catch up, so that the leads do not add up.
+ */
+const LEAD_MS_MAX = 5000;
 /** A wall clock beyond this (the year 2200) is ignored, because timestamps must stay safe integers. */
 const WALL_MS_MAX = 7_258_118_400_000;
 
@@ -24,6 +29,16 @@ interface OracleParts {
   readonly persist: (boundMs: number) => Promise<boolean>;
 }
 
+/** A bound above the timestamps of any earlier cluster, including those that are not in its backup. */
+export function boundAfterRestore(clock: Clock): number {
+  return wallMsOf(clock) + LEAD_MS_MAX;
+}
+
+function wallMsOf(clock: Clock): number {
+  const wallMs = Math.floor(clock.wall());
+  return wallMs < WALL_MS_MAX ? wallMs : 0;
+}
+
 export class Oracle {
   readonly #parts: OracleParts;
   readonly #hybrid: HybridClock;
@@ -33,7 +48,7 @@ export class Oracle {
   constructor(parts: OracleParts) {
     this.#parts = parts;
     this.#hybrid = new HybridClock({ maxOffsetMs: RESERVE_MS, reserveMs: RESERVE_MS, persistedBoundMs: parts.boundMs });
-    this.#physical = { ms: parts.boundMs, at: parts.clock.monotonic() };
+    this.#physical = { ms: Math.max(0, parts.boundMs - LEAD_MS_MAX), at: parts.clock.monotonic() };
   }
 
   async issue(count: number): Promise<readonly number[] | undefined> {
@@ -55,8 +70,8 @@ export class Oracle {
   /** The wall clock, except that time keeps passing after it was set back. Retention would otherwise stall. */
   #nowMs(): number {
     const { clock } = this.#parts;
-    const [at, wallMs] = [clock.monotonic(), clock.wall()];
-    const ms = Math.max(this.#physical.ms + (at - this.#physical.at), wallMs < WALL_MS_MAX ? wallMs : 0);
+    const at = clock.monotonic();
+    const ms = Math.max(this.#physical.ms + (at - this.#physical.at), wallMsOf(clock));
     this.#physical = { ms, at };
     return ms;
   }

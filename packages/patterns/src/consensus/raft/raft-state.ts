@@ -92,7 +92,11 @@ export class RaftState {
     );
     this.configurations.committed(this.commitIndex);
     this.stallGrace = new StallGrace(settings.heartbeatIntervalMs);
-    this.repair = new Repair(this, restart.damaged, restart.founding === true && this.log.lastIndex === 0);
+    this.repair = new Repair(
+      this,
+      restart.damaged,
+      restart.founding === true && this.log.lastIndex === restart.mark.index,
+    );
     this.quiescence = new Quiescence(this);
     this.election = new Election(this);
     this.following = new Following(this);

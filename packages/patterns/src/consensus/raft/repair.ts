@@ -55,13 +55,14 @@ type State =
 
 export class Repair {
   readonly #raft: RaftState;
-  readonly #isFounder: boolean;
+  /** Where a founding member's log ends while it is empty: at 0, or at the snapshot that all founders start from. */
+  readonly #emptyIndex: number | undefined;
   #state: State;
   #token: number;
 
   constructor(raft: RaftState, damaged: boolean, founding: boolean) {
     this.#raft = raft;
-    this.#isFounder = founding;
+    this.#emptyIndex = founding ? raft.log.lastIndex : undefined;
     this.#token = firstToken(raft.settings.random);
     this.#state = { kind: damaged && founding ? 'founding' : 'intact' };
     if (damaged && !founding) this.#state = this.#ask();
@@ -78,12 +79,14 @@ export class Repair {
 
   /** Whether this node may vote for a candidate whose log ends at `lastIndex`. */
   mayElectWith(lastIndex: number): boolean {
-    return this.mayElect && (this.#state.kind !== 'founding' || this.#raft.rules.mayFound(lastIndex));
+    return (
+      this.mayElect && (this.#state.kind !== 'founding' || this.#raft.rules.mayFound(lastIndex - this.#emptyIndex!))
+    );
   }
 
   /** Whether this is a founding member with an empty log, in any state. It can only bootstrap the group or follow. */
   get isEmptyFounder(): boolean {
-    return this.#isFounder && this.#raft.log.lastIndex === 0;
+    return this.#raft.log.lastIndex === this.#emptyIndex;
   }
 
   /** Called when this node votes, for itself or for another candidate. */

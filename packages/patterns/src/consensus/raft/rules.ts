@@ -48,8 +48,8 @@ export class RaftRules {
   }
 
   /** A founding member whose disk may have been wiped votes only for a candidate with an empty log. See `repair.ts`. */
-  mayFound(lastIndex: number): boolean {
-    return lastIndex === 0;
+  mayFound(entries: number): boolean {
+    return entries === 0;
   }
 
   /**

@@ -274,6 +274,7 @@ export interface RaftRestart {
   readonly damaged: boolean;
   /**
    * Set for a member of the group's initial configuration whose log is empty. Such a node always runs a pre-vote.
+   * All founders may start from the same snapshot.
    *
    * If the disk was empty, this is either the first start or a replaced disk. Set both `founding` and `damaged` then,
    * on every start until the `repaired` effect. The node may bootstrap the group with other empty nodes, and treats

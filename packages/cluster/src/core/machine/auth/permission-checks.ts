@@ -45,6 +45,7 @@ function mayExecute(state: CoreState, caller: Caller, command: Command): boolean
     case 'lease-epoch':
     case 'common-version':
     case 'advance':
+    case 'skip-revisions':
       return false;
     default:
       return unreachable(command);

@@ -2,6 +2,7 @@
 
 import type { RevisionLog } from '@quorate/patterns/leases';
 import { type FrozenStore, type PinnedStore, VersionedStore } from '@quorate/patterns/transactions';
+import { firstKeptFrom, type RevisionGap } from '../../../protocol/revision-gaps.ts';
 import type { ReplicatedLeases } from '../leases/replicated-leases.ts';
 import { Cost, type Sliced, type WorkMeter } from '../work-meter.ts';
 import { covers, type KeyRange } from './key-range.ts';
@@ -25,6 +26,10 @@ export class KeySpace {
   readonly #cells = new KeyTree<KeyCell>();
   #placesFrom = Number.POSITIVE_INFINITY;
   #loaded: StoredVersion | undefined;
+  /** The revisions that restores have skipped, in order. Compaction removes them. */
+  gaps: readonly RevisionGap[] = [];
+  /** Whether the state comes from a backup, so that its next revisions may have been issued before. */
+  hasOpenGap = false;
 
   constructor(leases: ReplicatedLeases) {
     this.#leases = leases;
@@ -64,6 +69,26 @@ export class KeySpace {
    */
   keepPlaces(from: number = Math.max(0, this.compactRevision)): void {
     this.#placesFrom = Math.min(this.#placesFrom, from);
+  }
+
+  /** The first revision that can be read, from `revision` on. */
+  firstKeptFrom(revision: number): number {
+    return firstKeptFrom(revision, this.compactRevision, this.gaps);
+  }
+
+  /** Whether a watch from `revision` continues a history that a restore has undone. */
+  isInGap(revision: number): boolean {
+    // A watch from the gap's first revision has seen only what the backup contains.
+    return this.gaps.some(({ after, until }) => revision > after + 1 && revision < until);
+  }
+
+  /** Raises the revision of a restored state to `floor`. Does nothing the second time. */
+  closeGap(floor: number): void {
+    if (this.hasOpenGap && floor > this.revision) {
+      this.gaps = [...this.gaps, { after: this.revision, until: floor }];
+      this.#store.skipTo(floor);
+    }
+    this.hasOpenGap = false;
   }
 
   get changed(): boolean {
@@ -218,7 +243,9 @@ export class KeySpace {
   }
 
   compact(revision: number): 'done' | 'compacted' | 'future' {
-    return this.#store.compact(revision);
+    const verdict = this.#store.compact(revision > this.compactRevision ? this.firstKeptFrom(revision) : revision);
+    if (this.gaps.length > 0) this.gaps = this.gaps.filter(({ until }) => until > this.compactRevision);
+    return verdict;
   }
 
   /** The bytes that compacting to this revision would subtract from `sizeBytes`. */

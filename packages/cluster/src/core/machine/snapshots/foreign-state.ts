@@ -62,6 +62,8 @@ export function foreignSnapshot(state: ForeignState): AsyncIterable<Uint8Array> 
     ...{ appliedIndex: 0, epoch: 0, members: [], alarms: [], sessions: [], epochs: [], users },
     commonVersion: PLACES_SINCE,
     placesFrom: 0,
+    gaps: [],
+    hasOpenGap: false,
   });
   return kept(chunks);
 }

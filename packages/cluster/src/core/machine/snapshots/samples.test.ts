@@ -69,6 +69,21 @@ function holdByLongLease(bench: Bench): void {
   bench.applyEncoded(onBehalfOf(caller, encodeCommand(put('held', '', { lease: id }))));
 }
 
+/** A key at revision 2, a restore that skipped to revision 1000, and a second restore that has not skipped yet. */
+const WITH_GAPS = 'DgAAAAFST0NRCAEC6AdAAAkDFAAAAAQIZ3JlZXRpbmcFaGVsbG8CAgEABwAAAAsC6AfoBwACAAAACAM=';
+
+test('reads the revision gaps of format 8', async () => {
+  const bench = new Bench();
+  await bench.restore([Buffer.from(WITH_GAPS, 'base64')]);
+  bench.do({ kind: 'skip-revisions', floor: 2000 });
+  bench.do({ kind: 'skip-revisions', floor: 3000 });
+  expect(bench.machine.revisionGaps).toEqual([
+    { after: 2, until: 1000 },
+    { after: 1000, until: 2000 },
+  ]);
+  expect(shown(bench.range(get('greeting', undefined, { revision: 1000 })).kvs)).toEqual(['greeting=hello@2']);
+});
+
 test.each([1, 2, 3, 4, 5, 6, 7] as const)('reads a snapshot of format %i completely', async (format) => {
   const bench = new Bench();
   await bench.restore([Buffer.from(SAMPLES[format], 'base64')]);

@@ -65,7 +65,7 @@ function hashOf(space: Parameters<typeof hashKeySpace>[0]): number {
 /**
  * Converts a snapshot into the initial state of a new cluster, at `appliedIndex`. Keys, history, leases and users are
  * kept. Members, alarms, partition owners, sessions and terms are dropped. `epochs` are the records that it starts
- * with.
+ * with. Its first leader raises the revision.
  */
 export async function foundingSnapshot(
   chunks: AsyncIterable<Uint8Array>,
@@ -91,6 +91,7 @@ export function foundingChunks(
     placesFrom,
     appliedIndex,
     epoch: 0,
+    hasOpenGap: true,
     commonVersion: PROTOCOL_VERSION,
   });
 }

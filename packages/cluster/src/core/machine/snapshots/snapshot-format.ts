@@ -4,7 +4,7 @@
  */
 export const SNAPSHOT_MAGIC: number = 0x51_43_4f_52;
 /**
- * The format that is written. All earlier ones are read.
+ * The newest format. All earlier ones are read.
  *
  * - 2 adds the common version: the protocol version that all members support.
  * - 3 adds users.
@@ -12,8 +12,10 @@ export const SNAPSHOT_MAGIC: number = 0x51_43_4f_52;
  * - 5 adds lease ids above 2^53 − 1.
  * - 6 adds each change's position within its revision.
  * - 7 adds epoch records.
+ * - 8 adds revision gaps. A state without any is written in format 7, which members of the previous release read.
  */
-export const SNAPSHOT_VERSION: number = 7;
+export const SNAPSHOT_VERSION: number = 8;
+export const SNAPSHOT_VERSION_WITHOUT_GAPS: number = 7;
 export const SNAPSHOT_VERSION_MIN: number = 1;
 export const SNAPSHOT_VERSION_OWNERS: number = 4;
 export const SNAPSHOT_VERSION_PLACES: number = 6;
@@ -42,6 +44,8 @@ export const Section = {
   users: 9,
   /** Epoch records. Comes after `users` and before `end`. */
   epochs: 10,
+  /** Revision gaps, each as its two ends. An open one ends at 0. Comes after `epochs` and before `end`. */
+  gaps: 11,
 } as const;
 
 /** The position of a section in the stream. */

@@ -159,6 +159,12 @@ class SnapshotReader {
         state.epochs.set(record.name, record);
         break;
       }
+      case Section.gaps: {
+        const gap = { after: reader.uint(), until: reader.uint() };
+        if (gap.until === 0) state.space.hasOpenGap = true;
+        else state.space.gaps = [...state.space.gaps, gap];
+        break;
+      }
       default:
         throw new BytesError(`unknown section number ${section}`, reader.offset);
     }

@@ -4,9 +4,17 @@ import { writeAlarm, writeMember } from '../../../protocol/codec/admin-requests.
 import { type EpochRecord, writeEpochRecord } from '../../../protocol/epoch-records.ts';
 import { writeLeaseId } from '../../../protocol/lease-id.ts';
 import type { Alarm, MemberRecord } from '../../../protocol/requests.ts';
+import type { RevisionGap } from '../../../protocol/revision-gaps.ts';
 import type { Reply } from '../reply.ts';
 import type { CoreState } from '../state.ts';
-import { BLOCK_BYTES, CHUNK_BYTES_MAX, Section, SNAPSHOT_MAGIC, SNAPSHOT_VERSION } from './snapshot-format.ts';
+import {
+  BLOCK_BYTES,
+  CHUNK_BYTES_MAX,
+  Section,
+  SNAPSHOT_MAGIC,
+  SNAPSHOT_VERSION,
+  SNAPSHOT_VERSION_WITHOUT_GAPS,
+} from './snapshot-format.ts';
 import { freezeUsers, type UsersRecord, writeUsersRecord } from './snapshot-users.ts';
 
 /** A key version that can encode itself. */
@@ -40,6 +48,8 @@ interface FrozenState {
   /** Empty if no user or role was ever created. */
   readonly users: readonly UsersRecord[];
   readonly epochs: readonly EpochRecord[];
+  readonly gaps: readonly RevisionGap[];
+  readonly hasOpenGap: boolean;
 }
 
 export function freezeState(state: CoreState): FrozenState {
@@ -56,6 +66,8 @@ export function freezeState(state: CoreState): FrozenState {
     sessions: state.sessions.freeze(),
     users: freezeUsers(state.users),
     epochs: [...state.epochs.values()],
+    gaps: state.space.gaps,
+    hasOpenGap: state.space.hasOpenGap,
   };
 }
 
@@ -120,12 +132,17 @@ function* contentBlocks(frozen: FrozenState, block: Block): Generator<Uint8Array
   yield* section(block, Section.sessions, frozen.sessions, writeSession);
   yield* section(block, Section.users, frozen.users, writeUsersRecord);
   yield* section(block, Section.epochs, frozen.epochs, writeEpochRecord);
+  const open = frozen.hasOpenGap ? [{ after: frozen.store.revision, until: 0 }] : [];
+  yield* section(block, Section.gaps, [...frozen.gaps, ...open], (writer, { after, until }) => {
+    writer.uint(after);
+    writer.uint(until);
+  });
 }
 
 function header(frozen: FrozenState, block: Block): Uint8Array {
   const writer = block.open(Section.header);
   writer.u32(SNAPSHOT_MAGIC);
-  writer.uint(SNAPSHOT_VERSION);
+  writer.uint(frozen.gaps.length > 0 || frozen.hasOpenGap ? SNAPSHOT_VERSION : SNAPSHOT_VERSION_WITHOUT_GAPS);
   writer.uint(frozen.appliedIndex);
   writer.uint(frozen.ordinal);
   writer.uint(frozen.store.revision);

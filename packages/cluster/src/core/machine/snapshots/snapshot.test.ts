@@ -122,8 +122,8 @@ describe('a snapshot', () => {
     other[5] = 0;
     expect(await refusal([other])).toMatch(/^corrupt .*not a snapshot of the core/);
     const newer = bytes.slice();
-    newer[9] = 8;
-    expect(await refusal([newer])).toMatch(/^corrupt .*snapshot format 8, but this release reads 1 to 7/);
+    newer[9] = 9;
+    expect(await refusal([newer])).toMatch(/^corrupt .*snapshot format 9, but this release reads 1 to 8/);
     expect(await refusal([bytes.subarray(0, 60_000), bytes.subarray(60_100)])).toMatch(/^corrupt /);
   });
 
