@@ -11,7 +11,7 @@ import { type Definition, replacementOf } from '../../runtime/declarations.ts';
 import { invalid } from '../../runtime/errors/engine-error.ts';
 import { whileAwaited } from '../../runtime/process/lock-scopes.ts';
 import { checkFunction } from '../../runtime/validation/arguments.ts';
-import { forCaller } from './for-caller.ts';
+import { forReader } from '../../runtime/values/shared-copy.ts';
 import { type InvalidationGroup, InvalidationGroups, type Member } from './invalidation/group.ts';
 import { Tombstones } from './invalidation/tombstones.ts';
 import { copyOfKey, recordName, textOfKey } from './key.ts';
@@ -127,7 +127,7 @@ export class Cache<V, Loaded = unknown> {
     pendingCalls.enter(text.length);
     try {
       const { value } = await whileAwaited(() => orAborted(isAfterClose ? join().catch(joinAgain) : join(), signal));
-      return forCaller(value);
+      return forReader(value);
     } catch (error) {
       throw unwrapped(error);
     } finally {

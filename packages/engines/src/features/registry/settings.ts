@@ -1,4 +1,4 @@
-import { hintFor } from '@quorate/patterns/base';
+import { hintFor, isPlain } from '@quorate/patterns/base';
 import type { RecordStore } from '../../ports/backend.ts';
 import { Coalescer } from '../../runtime/async/coalescer.ts';
 import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
@@ -15,6 +15,7 @@ import { RECORD_MAX_BYTES } from '../../runtime/values/size.ts';
 import { toJsonText } from '../../runtime/values/to-json.ts';
 import type { Values } from '../../runtime/values/values.ts';
 import type { Warnings } from '../../runtime/warnings.ts';
+import { type Fields, fieldsOf, withNewFields } from './nested-defaults.ts';
 import { pollChanges, untilClosed } from './polling.ts';
 
 /** Options of `shared.settings()`. */
@@ -33,6 +34,9 @@ export interface SettingsOptions<T> extends StopOptions {
 /** The settings that have been set. The others have their defaults. */
 type Changed = Readonly<Record<string, unknown>>;
 
+/** The record's entry with the fields that each setting's default had when it was set. This is a stored format. */
+const DEFAULT_FIELDS = '$quorate.defaultFields';
+
 const ATTEMPTS_MAX = 20;
 /** After this many conflicts, writers back off by a random delay that grows by up to `PAUSE_MS` per attempt. */
 const IMMEDIATE_ATTEMPTS = 3;
@@ -42,7 +46,8 @@ const PAUSE_MS = 50;
  * Dynamic configuration shared by all instances. It is stored in one record, so values that are set together are seen
  * together. Create it with `shared.settings()`.
  *
- * An instance can skip intermediate values. The fields of nested objects are not checked, and get no defaults.
+ * An instance can skip intermediate values. The fields of a nested object are not checked. A field that is added to its
+ * default later has that default, and a field that `set()` has left out stays absent.
  *
  * If you edit the record `settings/NAME` in SQL, also set `rev = rev + 1`, or a concurrent `set()` can undo the edit.
  * If it is not valid JSON, the defaults apply with a `QUORATE_SETTINGS` warning, until `set()` replaces it.
@@ -132,7 +137,7 @@ export class Settings<T extends object> implements AsyncDisposable {
       // Also read before the first attempt: a manual edit may have kept the revision.
       await this.#poll();
       // Keep what others have set, including settings that only a newer version of the application knows.
-      const text = this.#format.seal(serialise('the settings', { ...this.#changed, ...changes }, ACCEPTED));
+      const text = this.#format.seal(serialise('the settings', this.#recordWith(changes), ACCEPTED));
       const known = this.#revision;
       const { stored, revision } = await this.#records.put(this.#key, new TextEncoder().encode(text), known);
       if (stored) return this.#apply(text, revision, known);
@@ -146,6 +151,15 @@ export class Settings<T extends object> implements AsyncDisposable {
         outcome: 'not-applied',
       },
     );
+  }
+
+  #recordWith(changes: Changed): Changed {
+    const fields = new Map(Object.entries(defaultFieldsIn(this.#changed)));
+    for (const [setting, value] of Object.entries(changes)) {
+      if (isPlain(value)) fields.set(setting, fieldsOf(this.#defaults[setting as keyof T]));
+      else fields.delete(setting);
+    }
+    return { ...this.#changed, ...changes, [DEFAULT_FIELDS]: fields.size > 0 ? Object.fromEntries(fields) : undefined };
   }
 
   /** Stops watching for changes. Idempotent. */
@@ -180,9 +194,12 @@ export class Settings<T extends object> implements AsyncDisposable {
     this.#text = text;
     this.#changed = changed;
     this.#revision = revision;
+    const fields = defaultFieldsIn(changed);
     const entries = Object.entries(this.#defaults).map(([setting, defaultValue]) => {
       const value = Object.hasOwn(changed, setting) ? changed[setting] : undefined;
-      return [setting, value !== undefined && hasTypeOf(value, defaultValue) ? value : defaultValue];
+      if (value === undefined || !hasTypeOf(value, defaultValue)) return [setting, defaultValue];
+      // Without the fields, as after an edit by hand, it is unknown which ones were left out on purpose.
+      return [setting, Object.hasOwn(fields, setting) ? withNewFields(value, defaultValue, fields[setting]!) : value];
     });
     const values = Object.fromEntries(entries) as T;
     if (toJsonText(values) === toJsonText(this.#values)) return;
@@ -218,6 +235,8 @@ function changedIn(warnings: Warnings, name: string, text: string): Changed {
     return {};
   }
 }
+
+const defaultFieldsIn = (changed: Changed): Fields => Object(changed[DEFAULT_FIELDS]);
 
 const copyOf = (what: string, value: unknown): unknown => storedCopy(what, value, { maxBytes: RECORD_MAX_BYTES });
 

@@ -6,15 +6,18 @@ import { isPlain, reasonOf } from '@quorate/patterns/base';
 import { stringify, unflatten } from 'devalue';
 import { EngineError, invalid } from '../errors/engine-error.ts';
 import { type ErrorDetails, errorFromDetails } from '../errors/error-details.ts';
+import { type DroppedMembers, droppedIn, restoreDropped } from './dropped.ts';
 import { durationOf, fieldsOfDuration, kindOf } from './kinds.ts';
 import { Normaliser, StoredError, type ValueRules } from './normalise.ts';
 import { DEPTH_MAX, isPlainJson } from './plain-json.ts';
 import { checkSize } from './size.ts';
 
-/** It has exactly one of these fields. */
+/** It has exactly one of the fields that end in `Value`. */
 export interface Envelope {
   /** The output of devalue. */
   readonly typedValue?: Parameters<typeof unflatten>[0];
+  /** Accompanies `typedValue`. A `jsonb` column puts it last, because its name is longer. */
+  readonly droppedMembers?: DroppedMembers | undefined;
   /** The output of the application's codec. */
   readonly encodedValue?: string;
   /** Why a result could not be stored. */
@@ -76,15 +79,19 @@ function textOf(what: string, value: unknown, rules: ValueRules): string {
   if (copy === undefined) throw invalid(`${what} must not be undefined: use null`);
   if (!normaliser.isTyped) return JSON.stringify(copy);
   // Writing it again escapes lone surrogates, which UTF-8 cannot represent.
-  return envelopeText({ typedValue: JSON.parse(stringify(copy, REDUCERS)) });
+  const typedValue = JSON.parse(stringify(copy, REDUCERS));
+  return envelopeText({ typedValue, droppedMembers: normaliser.hasDropped ? droppedIn(copy) : undefined });
 }
 
-export const reviveTyped = (typedValue: NonNullable<Envelope['typedValue']>): unknown =>
-  unflatten(typedValue, REVIVERS);
+export function reviveTyped({ typedValue, droppedMembers }: Envelope): unknown {
+  const value: unknown = unflatten(typedValue!, REVIVERS);
+  if (droppedMembers !== undefined) restoreDropped(value, droppedMembers);
+  return value;
+}
 
 /** The inverse of `serialise`. */
 export const deserialise = (text: string): unknown =>
-  isEnvelope(text) ? reviveTyped(envelopeIn(text).typedValue!) : JSON.parse(text);
+  isEnvelope(text) ? reviveTyped(envelopeIn(text)) : JSON.parse(text);
 
 /** Returns a value as it will be after it has been stored. Throws like `serialise`, but accepts undefined. */
 export const storedCopy = (what: string, value: unknown, rules: ValueRules): unknown =>

@@ -8,9 +8,11 @@ interface Members {
   readonly any: string | undefined;
   /** The name of a getter that reads a private field. It looks like data. */
   readonly privateGetter: string | undefined;
+  /** The names of all getters. */
+  readonly getters: readonly string[];
 }
 
-const NONE: Members = { any: undefined, privateGetter: undefined };
+const NONE: Members = { any: undefined, privateGetter: undefined, getters: [] };
 const byPrototype = new WeakMap<object, Members>();
 
 /**
@@ -38,6 +40,18 @@ export function ownMember(instance: object): string | undefined {
   return undefined;
 }
 
+/**
+ * Returns the names of an instance's getters, and of its own fields that a copy may leave out: hidden ones, and those
+ * that the subclass of a collection adds. It calls no getter.
+ */
+export function dataMembers(instance: object, builtIn: string): string[] {
+  const own = Object.getOwnPropertyNames(instance).filter((name) => {
+    const { value, get } = Object.getOwnPropertyDescriptor(instance, name)!;
+    return get !== undefined || (value !== undefined && typeof value !== 'function');
+  });
+  return [...new Set([...own, ...inheritedMembers(instance, builtIn).getters])];
+}
+
 const isPrototypeOf = (className: string, prototype: object): boolean =>
   Object.hasOwn(prototype, 'constructor') && prototype.constructor?.name === className;
 
@@ -48,7 +62,9 @@ function membersOf(prototype: object, inherited: Members): Members {
     .filter(({ property }) => property.get !== undefined || typeof property.value === 'function');
   const [first] = members;
   const reader = members.find(({ property }) => String(property.get).includes('this.#'));
+  const getters = members.flatMap(({ name, property }) => (property.get && typeof name === 'string' ? [name] : []));
   return {
+    getters: [...getters, ...inherited.getters],
     any: first === undefined ? inherited.any : describe(first.name, first.property),
     privateGetter: reader === undefined ? inherited.privateGetter : String(reader.name),
   };

@@ -2,8 +2,9 @@
 import { isPlain } from '@quorate/patterns/base';
 import { invalid } from '../errors/engine-error.ts';
 import { errorDetailsOf } from '../errors/error-details.ts';
+import { droppedOf, markDropped } from './dropped.ts';
 import { durationOf, fieldsOfDuration, isError, isTemporal, kindOf, temporalClassOf } from './kinds.ts';
-import { inheritedMembers, ownMember } from './members.ts';
+import { dataMembers, inheritedMembers, ownMember } from './members.ts';
 import { DEPTH_MAX, isJsonNumber } from './plain-json.ts';
 import { valueTooLarge } from './size.ts';
 
@@ -51,6 +52,8 @@ export class StoredError {
 export class Normaliser {
   /** Whether the copy contains something that JSON would change. */
   isTyped = false;
+  /** Whether an object in the copy lacks a getter or a hidden field. */
+  hasDropped = false;
   readonly #what: string;
   readonly #rules: ValueRules;
   readonly #ancestors = new Set<object>();
@@ -100,22 +103,25 @@ export class Normaliser {
     const kind = kindOf(value);
     if (kind === 'Promise') throw this.#refusal('a Promise', 'await it');
     if (OPAQUE.has(kind)) throw this.#refusal(`a ${kind}`);
-    const isInstance = !Array.isArray(value) && !isPlain(value);
     if (!this.#convertsInstances) this.#checkMembers(value, kind);
     const leaf = this.#copyLeaf(value, kind);
-    if (leaf !== undefined) return this.#typed(leaf);
+    if (leaf !== undefined) return this.#marked(this.#typed(leaf), value, kind);
     const { toJSON } = value as { toJSON?: unknown };
     if (typeof toJSON === 'function') {
       if (!this.#convertsInstances) throw this.#lossOf(value, 'the method toJSON()');
       const json: unknown = toJSON.call(value, String(this.#path.at(-1) ?? ''));
       if (json !== value) return this.#copy(json);
     }
-    if (Array.isArray(value)) return this.#copyItems(value);
-    if (kind === 'Set') return this.#typed(new Set(this.#copyItems(value as Set<unknown>)));
-    if (kind === 'Map') return this.#typed(this.#copyMap(value as Map<unknown, unknown>));
     if (kind === 'String' || kind === 'Number' || kind === 'Boolean') return this.#copy(value.valueOf());
     // Callbacks often return it incidentally. Its body is a stream, and its URL may contain a secret.
     if (kind === 'Response') return { ok: (value as Response).ok, status: (value as Response).status };
+    return this.#marked(this.#copyParts(value, kind), value, kind);
+  }
+
+  #copyParts(value: object, kind: string): object {
+    if (Array.isArray(value)) return this.#copyItems(value);
+    if (kind === 'Set') return this.#typed(new Set(this.#copyItems(value as Set<unknown>)));
+    if (kind === 'Map') return this.#typed(this.#copyMap(value as Map<unknown, unknown>));
     const names = Object.keys(value);
     if (names.length === 0 && kind !== 'Object') throw this.#refusal(`a ${kind}`);
     const { any: member, privateGetter: getter } = inheritedMembers(value, 'Object');
@@ -126,7 +132,17 @@ export class Normaliser {
         'add toJSON(), or pass plain data',
       );
     // In a class, a field that holds a function is a method.
-    return this.#copyFields(value as Record<string, unknown>, names, isInstance || this.#rules.dropsMethods === true);
+    const dropsMethods = !isPlain(value) || this.#rules.dropsMethods === true;
+    return this.#copyFields(value as Record<string, unknown>, names, dropsMethods);
+  }
+
+  /** Records what `copy` lacks of `value`, which may itself be a stored copy. */
+  #marked(copy: object, value: object, kind: string): object {
+    const isInstance = kind !== 'Object' ? isSubclass(value, copy) : !isPlain(value);
+    const names = droppedOf(value) ?? (isInstance ? lostMembers(value, kind) : undefined);
+    if (names === undefined || !markDropped(copy, names)) return copy;
+    this.hasDropped = true;
+    return this.#typed(copy);
   }
 
   #checkMembers(value: object, kind: string): void {
@@ -217,6 +233,17 @@ export class Normaliser {
     const where = path === '' ? this.#what : `${path.replace(/^\./, '')} in ${this.#what}`;
     return invalid(`${where} is ${problem}, which cannot be stored: ${advice}`);
   }
+}
+
+/** Typed arrays are left out, because each of their items is a property. */
+const isSubclass = (value: object, copy: object): boolean =>
+  Object.getPrototypeOf(value) !== Object.getPrototypeOf(copy) && !ArrayBuffer.isView(value);
+
+/** An enumerable field of an object is copied, unless it is undefined or a method. */
+function lostMembers(instance: object, kind: string): string[] {
+  if (BUILT_IN.has(kind)) return dataMembers(instance, kind);
+  if (isTemporal(kind)) return [];
+  return dataMembers(instance, 'Object').filter((name) => !Object.prototype.propertyIsEnumerable.call(instance, name));
 }
 
 const describe = (value: object): string => `an instance of ${value.constructor?.name || 'a class'}`;

@@ -1,5 +1,6 @@
 /** Recognises the values that `JSON.stringify` preserves. This is on the path of every stored value. */
 import { isPlain } from '@quorate/patterns/base';
+import { droppedOf } from './dropped.ts';
 
 /** Well below the depth at which `structuredClone`, the serialisers or PostgreSQL run out of stack. */
 export const DEPTH_MAX = 1000;
@@ -21,6 +22,7 @@ function lengthLeft(value: unknown, length: number, depth: number): number {
   if (typeof value === 'boolean' || value === null) return length - 4;
   if (typeof value !== 'object' || depth === 0) return NOT_PLAIN;
   if (typeof (value as { toJSON?: unknown }).toJSON === 'function') return NOT_PLAIN;
+  if (droppedOf(value) !== undefined) return NOT_PLAIN;
   let left = length - 2;
   if (Array.isArray(value)) {
     // Of all prototypes, only `Array.prototype` is an array. A subclass may have methods.

@@ -1,3 +1,4 @@
+import { droppedOf, markDropped } from './dropped.ts';
 import { storedCopy } from './format.ts';
 import { isTemporal, kindOf } from './kinds.ts';
 
@@ -8,7 +9,8 @@ import { isTemporal, kindOf } from './kinds.ts';
  */
 export function forReader<V>(value: V): V {
   if (typeof value !== 'object' || value === null || Object.isFrozen(value)) return value;
-  if (value instanceof Date) return new Date(value.getTime()) as V;
+  const dropped = droppedOf(value);
+  if (value instanceof Date && dropped === undefined) return new Date(value.getTime()) as V;
   const isArray = Array.isArray(value);
   const kind = isArray ? 'Object' : kindOf(value);
   if (isTemporal(kind)) return value;
@@ -20,5 +22,6 @@ export function forReader<V>(value: V): V {
     if (result === value) result = (isArray ? [...value] : { ...value }) as Record<string, unknown>;
     result[name] = own;
   }
+  if (result !== value && dropped !== undefined) markDropped(result, dropped);
   return Object.freeze(result) as V;
 }

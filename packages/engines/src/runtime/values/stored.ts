@@ -28,6 +28,7 @@ type Preserved =
 /**
  * The type of a value after it has been stored. Plain data, `Date`, `Temporal` values, `bigint`, `Buffer`, typed arrays,
  * `Map` and `Set` keep their types. An instance of a class loses its methods, or becomes the result of its `toJSON()`.
+ * The type cannot tell a getter from a field, so reading one throws.
  */
 export type StoredValue<T> = unknown extends T
   ? T

@@ -118,6 +118,32 @@ test('the stored sample of Temporal values opens', () => {
   expect([at.epochMilliseconds, duration.milliseconds]).toEqual([0, 1500]);
 });
 
+test('the stored sample of dropped members opens', () => {
+  const text = readFileSync(new URL('testdata/dropped-members.txt', import.meta.url), 'utf8').trim();
+  type User = { name: string; isBanned?: boolean };
+  const { users, byId } = WITHOUT_CODEC.decode(text) as { users: User[]; byId: Map<number, User> };
+  for (const user of [users[0]!, byId.get(1)!]) expect(() => user.isBanned).toThrow(TypeError);
+  expect([users[0]!.name, users[1]!.isBanned]).toEqual(['ann', undefined]);
+});
+
+test('hidden fields and the members of a subclass are dropped like getters, and can be assigned', () => {
+  class Rows extends Array<number> {
+    count = 3;
+  }
+  class Account {
+    id = 7;
+    constructor() {
+      Object.defineProperty(this, 'balance', { value: 20 });
+    }
+  }
+  const text = WITHOUT_CODEC.encodeResult('the result', [Rows.of(1), new Account()], MAX_BYTES);
+  const [rows, account] = WITHOUT_CODEC.decode(text) as [Rows, { balance: number }];
+  for (const read of [() => rows.count, () => account.balance]) expect(read).toThrow(TypeError);
+  expect(JSON.stringify([rows, account])).toBe('[[1],{"id":7}]');
+  account.balance = 5;
+  expect(roundTrip(account)).toEqual({ id: 7, balance: 5 });
+});
+
 test('an envelope survives the normalisation of a jsonb column', () => {
   expect(WITHOUT_CODEC.decode('{"$quorate": 1.0, "typedValue": [["BigInt", "7"]]}')).toBe(7n);
 });
