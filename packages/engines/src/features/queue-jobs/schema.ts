@@ -25,7 +25,7 @@ export interface QueueSchema<In = unknown, Out = In> {
   };
 }
 
-type Owner = 'queue' | 'stream' | 'workflow';
+export type Owner = 'queue' | 'stream' | 'workflow';
 
 const ISSUES_SHOWN = 5;
 const ISSUE_MAX_LENGTH = 200;

@@ -8,6 +8,7 @@ import type { QueueJobCounts } from '../queue-jobs/counts.ts';
 import { storedIdsOf } from '../queue-jobs/job-ids.ts';
 import { checkPriority, dueOf } from '../queue-jobs/new-jobs.ts';
 import { checkSchema, type QueueSchema } from '../queue-jobs/schema.ts';
+import { SchemaOutputs } from '../queue-jobs/schema-output.ts';
 import { declareShards, queueStoreOf } from '../queue-jobs/store.ts';
 import { Schedules } from '../schedule/schedules.ts';
 import { checkErrorGroup } from '../stats/error-groups.ts';
@@ -64,6 +65,8 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   readonly name: string;
   readonly #context: Context<Tx>;
   readonly #store: QueueStore<Tx>;
+  /** @internal */
+  readonly schemaOutputs: SchemaOutputs | undefined;
   readonly #schema: QueueSchema | undefined;
   readonly #resultSchema: QueueSchema | undefined;
   readonly #timeoutMs: number;
@@ -86,18 +89,20 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     context.backend.declareUse?.('work');
     context.backend.declareUse?.('queues');
     this.#schema = options.schema === undefined ? undefined : checkSchema(options.schema);
+    const schema = this.#schema && new SchemaOutputs(context.values, this.#schema);
+    this.schemaOutputs = schema;
     this.#resultSchema = options.result === undefined ? undefined : checkSchema(options.result);
     this.#timeoutMs = checkAbove('timeoutMs', options.timeoutMs ?? REQUEST_TIMEOUT_MS, 0);
     const request = <T>(send: () => Promise<T>, timeoutMs: number): Promise<T> => this.#request(send, timeoutMs);
     this.#producer = new Producer({ context, name, store: this.#store, timeoutMs: this.#timeoutMs, request });
     const intake = (): Intake | undefined => this.#intake;
-    this.#adder = new JobAdder({ context, name, schema: this.#schema, producer: this.#producer, isInternal, intake });
+    this.#adder = new JobAdder({ context, name, schema, producer: this.#producer, isInternal, intake });
     this.#hasShards = declareShards(context, this.name, options.shards);
   }
 
   /** The stored schedules that add jobs to this queue. The queue's workers run these schedules. */
   get schedules(): Schedules<In, Tx> {
-    const owner = { timeoutMs: this.#timeoutMs, schema: this.#schema, defaultInput: null };
+    const owner = { timeoutMs: this.#timeoutMs, outputs: this.schemaOutputs, defaultInput: null };
     this.#schedules ??= new Schedules(this.#context, { ...scheduleTargetOf(this.#context, this), ...owner });
     return this.#schedules;
   }
@@ -179,7 +184,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   ): StreamConsumer {
     const read = (ids: readonly string[]) => this.#request(() => this.#store.get(this.name, ids, 0));
     const owner = { name: this.name, addJobs: (jobs: readonly NewQueueJob[]) => this.addJobs(jobs), read };
-    return startTrigger(jobTargetOf(this.#context, owner, this.#schema), stream, decide, options);
+    return startTrigger(jobTargetOf(this.#context, owner, this.schemaOutputs), stream, decide, options);
   }
 
   /** @internal */
@@ -353,6 +358,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     // key. Such a call may itself be waiting for the intake, which would be a deadlock.
     this.#ownIntake ??= new Intake(this.#context, {
       ...this.#target,
+      schema: this.schemaOutputs,
       add: (jobs) => this.#producer.add(jobs, undefined),
     });
     return this.#ownIntake;

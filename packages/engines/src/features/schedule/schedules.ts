@@ -17,6 +17,7 @@ import { storedIdOf } from '../queue-jobs/job-ids.ts';
 import { JOB_OPTIONS, jobOptionsFor } from '../queue-jobs/job-options.ts';
 import { newJob } from '../queue-jobs/new-jobs.ts';
 import { type QueueSchema, validated, validateSynchronously } from '../queue-jobs/schema.ts';
+import type { SchemaOutputs } from '../queue-jobs/schema-output.ts';
 import { queueStoreOf } from '../queue-jobs/store.ts';
 import { withLastFailures } from './last-failures.ts';
 import type { ScheduleCallOptions, ScheduleDefinition, ScheduleInfo, ScheduleListOptions } from './options.ts';
@@ -60,6 +61,8 @@ const CLOCK_WAIT_MS = 250;
 export interface ScheduleOwner extends ScheduleTarget {
   readonly timeoutMs: number;
   readonly schema?: QueueSchema | undefined;
+  /** Only a queue has it. The schedule keeps its input, so that each job gets generated defaults of its own. */
+  readonly outputs?: SchemaOutputs | undefined;
   /** Stands in for a missing input. */
   readonly defaultInput?: null;
   /** Default `queue`. */
@@ -96,8 +99,9 @@ export class Schedules<I = unknown, Tx = never> {
   async put(id: string, definition: ScheduleDefinition<I>, options: ScheduleCallOptions<Tx> = {}): Promise<void> {
     const tx = txOf(id, options);
     const stored = this.#stored(definition);
-    const { schema } = this.#owner;
-    if (schema !== undefined) await validated(schema, this.#inputOf(stored), 'input', this.#kind);
+    const { schema, outputs } = this.#owner;
+    if (outputs !== undefined) await outputs.settle(stored.input ?? 'null', 'input');
+    else if (schema !== undefined) await validated(schema, this.#inputOf(stored), 'input', this.#kind);
     await this.#readClock(tx);
     let isTimerKept = false;
     const change: Change = (before) => {
@@ -207,8 +211,9 @@ export class Schedules<I = unknown, Tx = never> {
     const methods: SchedulesWithin<I> = {
       put: (id, definition) => {
         const stored = this.#stored(definition);
-        const { schema } = this.#owner;
-        if (schema !== undefined) validateSynchronously(schema, this.#inputOf(stored), 'input', this.#kind);
+        const { schema, outputs } = this.#owner;
+        if (outputs !== undefined) outputs.settleSynchronously(stored.input ?? 'null', 'input');
+        else if (schema !== undefined) validateSynchronously(schema, this.#inputOf(stored), 'input', this.#kind);
         apply(id, (record) => this.#rules.defined(record, stored, this.#now));
       },
       pause: (id) => apply(id, this.#pausing(true)),

@@ -50,7 +50,10 @@ export interface StreamOptions<In = unknown, E = In> {
    * stored value, or false for a new stream.
    */
   readonly versioned?: boolean | undefined;
-  /** Any Standard Schema. `append()` refuses a body that does not match, and readers get the schema's output. */
+  /**
+   * Any Standard Schema. `append()` refuses a body that does not match, and readers get the schema's output. As in a
+   * queue, that output is stored if the schema accepts it unchanged. Otherwise the schema must not generate values.
+   */
   readonly schema?: QueueSchema<In, E> | undefined;
   /**
    * The timeout of each request, in milliseconds. For `append()`, the timeout is this long per 1,000 events. Default

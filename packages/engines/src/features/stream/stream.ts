@@ -1,5 +1,5 @@
 import { OwnContext } from '@quorate/patterns/base';
-import type { NewStreamEvent, StoredStreamEvent } from '../../ports/stream-store.ts';
+import type { StoredStreamEvent } from '../../ports/stream-store.ts';
 import type { Context } from '../../runtime/context.ts';
 import type { Running } from '../../runtime/declarations.ts';
 import { expectUsable } from '../../runtime/durability.ts';
@@ -12,7 +12,9 @@ import { syncStoresOf } from '../../runtime/sync-stores.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
 import { checkFunction, checkInteger } from '../../runtime/validation/arguments.ts';
 import { refuseReserved } from '../../runtime/validation/reserved-names.ts';
-import { type QueueSchema, validated, validateSynchronously } from '../queue-jobs/schema.ts';
+import { BatchSize } from '../../runtime/values/size.ts';
+import { type QueueSchema, validated } from '../queue-jobs/schema.ts';
+import { SchemaOutputs } from '../queue-jobs/schema-output.ts';
 import type { Meter } from '../stats/meter.ts';
 import { partOf, statsOf } from '../stats/stats.ts';
 import type { Stats, StreamStatsOptions } from '../stats/types.ts';
@@ -25,6 +27,7 @@ import {
   eventOf,
   inspectedEvent,
   newEvents,
+  type RequestedEvent,
   type StreamBatchHandler,
   type StreamEntry,
   type StreamEvent,
@@ -80,6 +83,7 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
   readonly #context: Context<Tx>;
   readonly #handle: Handle<Tx>;
   readonly #schema: QueueSchema | undefined;
+  readonly #outputs: SchemaOutputs | undefined;
   readonly #meter: Meter | undefined;
   /**
    * Resolves when the latest `append()` has been validated. Each call waits for it before validating its own events, so
@@ -106,6 +110,7 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
     this.#context = handle.log.context;
     this.#handle = handle;
     this.#schema = schema;
+    this.#outputs = schema && new SchemaOutputs(this.#context.values, schema, 'stream');
     this.#meter = meterOfGroup(handle.log, null);
   }
 
@@ -139,12 +144,11 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
   }
 
   #append(call: Call, tx: Tx | undefined): Promise<void> {
-    const schema = this.#schema;
-    const write = (): Promise<void> => this.#writeTraced(call, tx);
+    const outputs = this.#outputs;
+    const write = (settled: Call): Promise<void> => this.#writeTraced(settled, tx);
     const length = call.events.reduce((sum, { body }) => sum + body.length, 0);
-    return this.#context.pendingCalls.run(
-      length,
-      schema ? () => this.#validate(schema, call.events).then(write) : write,
+    return this.#context.pendingCalls.run(length, () =>
+      outputs ? this.#settle(outputs, call).then(write) : write(call),
     );
   }
 
@@ -155,10 +159,17 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
     return APPEND.trace(traced, () => this.#write({ ...call, events: withTrace(events, traced.traceContext) }, tx));
   }
 
-  #validate(schema: QueueSchema, events: readonly NewStreamEvent[]): Promise<void> {
+  /** Validates the events, and returns the call with the bodies to store. */
+  #settle(outputs: SchemaOutputs, call: Call): Promise<Call> {
     const validation = this.#validation.then(async () => {
-      for (const [index, { body }] of events.entries())
-        await validated(schema, this.#context.values.decode(body), `events[${index}].body`, 'stream');
+      const size = new BatchSize('the bodies of one append()');
+      const events: RequestedEvent[] = [];
+      for (const [index, event] of call.events.entries()) {
+        const body = await outputs.settle(event.body, `events[${index}].body`);
+        size.add(body);
+        events.push({ ...event, body });
+      }
+      return { ...call, events };
     });
     this.#validation = validation.catch(() => {});
     return validation;
@@ -187,11 +198,12 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
   appendWithin(tx: Tx, entries: readonly StreamEntry<In>[], options: Omit<StreamAppendOptions, 'tx'> = {}): void {
     const { log, upkeep } = this.#handle;
     const { streams } = syncStoresOf(this.#context, tx);
-    const { events, expectedVersion } = this.#callOf(entries, options);
-    if (events.length === 0) return;
-    if (this.#schema !== undefined)
-      for (const { body } of events)
-        validateSynchronously(this.#schema, this.#context.values.decode(body), 'body', 'stream');
+    const { events: inputs, expectedVersion } = this.#callOf(entries, options);
+    if (inputs.length === 0) return;
+    const outputs = this.#outputs;
+    const events = outputs
+      ? inputs.map((event) => ({ ...event, body: outputs.settleSynchronously(event.body, 'body') }))
+      : inputs;
     const traced = { engine: this.#context.backend.name, name: this.name, count: events.length, traceContext: {} };
     const endTrace = APPEND.isObserved ? APPEND.begin(traced) : undefined;
     try {

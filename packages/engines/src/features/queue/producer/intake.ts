@@ -22,6 +22,7 @@ import { CodecUse } from '../../../runtime/values/codec-use.ts';
 import { type Companion, companionQueueOf } from '../../queue-jobs/companion-queues.ts';
 import { storedIdOf } from '../../queue-jobs/job-ids.ts';
 import { newJob, VALUE_MAX_BYTES } from '../../queue-jobs/new-jobs.ts';
+import type { SchemaOutputs } from '../../queue-jobs/schema-output.ts';
 import { type RequestedJob, withContent } from '../../queue-jobs/used-ids.ts';
 import { UNFINISHED } from '../management/keyed-jobs.ts';
 
@@ -33,6 +34,7 @@ const RETRY_MS = 1000;
 
 export interface IntakeTarget {
   readonly name: string;
+  readonly schema: SchemaOutputs | undefined;
   readonly store: Omit<QueueStore, 'add' | 'completeWithin'>;
   request<T>(send: () => Promise<T>): Promise<T>;
   add(jobs: readonly RequestedJob[]): Promise<AddedIds>;
@@ -186,7 +188,9 @@ export class Intake {
     const { env, values } = this.#context;
     const { id, payload, runAtMs, whenUsed }: IntakeRequest = JSON.parse(row.data);
     const options = { id, key: row.key, runAt: runAtMs === null ? undefined : new Date(runAtMs) };
-    const plain = newJob(env, values.encode('payload', payload, VALUE_MAX_BYTES), options, this.#target.name);
+    const input = values.encode('payload', payload, VALUE_MAX_BYTES);
+    const data = this.#target.schema === undefined ? input : await this.#target.schema.settleIfValid(input);
+    const plain = newJob(env, data, options, this.#target.name);
     const job = id === row.id ? plain : withContent(values, plain, payload, { whenUsed });
     return this.#moves.add({ row, job: { ...job, replacesCancelled: false } }, job.data.length);
   }

@@ -3,9 +3,10 @@ import type { AddedIds, NewQueueJob } from '../../../ports/queue-store.ts';
 import type { Context } from '../../../runtime/context.ts';
 import type { Caller } from '../../../runtime/handlers/caller.ts';
 import { refuseReserved } from '../../../runtime/validation/reserved-names.ts';
+import { BatchSize } from '../../../runtime/values/size.ts';
 import type { QueueJobOptions } from '../../queue-jobs/job-options.ts';
 import { addedId, newJob, toBatch, VALUE_MAX_BYTES } from '../../queue-jobs/new-jobs.ts';
-import { type QueueSchema, validated, validateSynchronously } from '../../queue-jobs/schema.ts';
+import type { SchemaOutputs } from '../../queue-jobs/schema-output.ts';
 import { withContent } from '../../queue-jobs/used-ids.ts';
 import type { QueueAddManyOptions, QueueAddOptions, QueueEntry } from '../options.ts';
 import { jobsOfEntries } from './entries.ts';
@@ -16,7 +17,7 @@ import type { Producer } from './producer.ts';
 export interface JobAdderOptions<Tx> {
   readonly context: Context<Tx>;
   readonly name: string;
-  readonly schema: QueueSchema | undefined;
+  readonly schema: SchemaOutputs | undefined;
   readonly producer: Producer<Tx>;
   /** Whether the queue belongs to a Quorate feature. Only then can jobs be added to a queue with a reserved name. */
   readonly isInternal: boolean;
@@ -26,7 +27,7 @@ export interface JobAdderOptions<Tx> {
 export class JobAdder<In, Tx> {
   readonly #context: Context<Tx>;
   readonly #name: string;
-  readonly #schema: QueueSchema | undefined;
+  readonly #schema: SchemaOutputs | undefined;
   readonly #producer: Producer<Tx>;
   readonly #isInternal: boolean;
   readonly #intake: () => Intake | undefined;
@@ -44,8 +45,8 @@ export class JobAdder<In, Tx> {
     const job = this.#newJob('data', data, options, this.#context.hooks.callerOf(options));
     const { tx } = options;
     const [id] = await this.#admit([job], tx, async () => {
-      if (this.#schema !== undefined) await validated(this.#schema, this.#payloadOf(job), 'data');
-      return this.#producer.add([job], tx, this.#intake());
+      const settled = this.#schema === undefined ? job : { ...job, data: await this.#schema.settle(job.data, 'data') };
+      return this.#producer.add([settled], tx, this.#intake());
     });
     return addedId(job, id);
   }
@@ -55,19 +56,17 @@ export class JobAdder<In, Tx> {
     const { distinct, positions } = toBatch(jobs, this.#producer.usedIds);
     const { tx } = options;
     const ids = await this.#admit(distinct, tx, async () => {
-      if (this.#schema !== undefined)
-        for (const [index, job] of jobs.entries())
-          await validated(this.#schema, this.#payloadOf(job), `entries[${index}].data`);
-      return distinct.length === 0 ? [] : this.#producer.add(distinct, tx, this.#intake());
+      const settled = this.#schema === undefined ? distinct : await this.#settleBatch(this.#schema, jobs);
+      return settled.length === 0 ? [] : this.#producer.add(settled, tx, this.#intake());
     });
     return positions.map((position) => addedId(distinct[position]!, ids[position]));
   }
 
   addWithin(tx: Tx, entries: readonly QueueEntry<In>[]): string[] {
+    const schema = this.#schema;
     const jobs = this.#newJobs(entries);
-    if (this.#schema !== undefined)
-      for (const job of jobs) validateSynchronously(this.#schema, this.#payloadOf(job), 'data');
-    return this.addJobsWithin(tx, jobs);
+    const settled = schema && jobs.map((job) => ({ ...job, data: schema.settleSynchronously(job.data, 'data') }));
+    return this.addJobsWithin(tx, settled ?? jobs);
   }
 
   addJobsWithin(tx: Tx, jobs: readonly NewQueueJob[]): string[] {
@@ -97,8 +96,16 @@ export class JobAdder<In, Tx> {
     return withContent(values, job, data, options);
   }
 
-  #payloadOf({ data }: NewQueueJob): unknown {
-    return this.#context.values.decode(data);
+  /** Validates every job, and returns the distinct ones with the payloads to store. */
+  async #settleBatch(schema: SchemaOutputs, jobs: readonly NewQueueJob[]): Promise<NewQueueJob[]> {
+    const size = new BatchSize('the payloads of one addMany()');
+    const settled: NewQueueJob[] = [];
+    for (const [index, job] of jobs.entries()) {
+      const data = await schema.settle(job.data, `entries[${index}].data`);
+      size.add(data);
+      settled.push({ ...job, data });
+    }
+    return toBatch(settled, this.#producer.usedIds).distinct;
   }
 
   /** Like `#inTurn`, but throws if too many calls are pending. */

@@ -7,7 +7,7 @@ import { refuseReserved } from '../../../runtime/validation/reserved-names.ts';
 import { storedIdOf } from '../../queue-jobs/job-ids.ts';
 import { JOB_OPTIONS } from '../../queue-jobs/job-options.ts';
 import { newJob, toBatch, VALUE_MAX_BYTES } from '../../queue-jobs/new-jobs.ts';
-import { type QueueSchema, validated } from '../../queue-jobs/schema.ts';
+import type { SchemaOutputs } from '../../queue-jobs/schema-output.ts';
 import { type RequestedJob, UsedJobIds, withContent } from '../../queue-jobs/used-ids.ts';
 import { PAGE_MAX } from '../management/bulk.ts';
 import type { QueueEntry } from '../options.ts';
@@ -84,7 +84,7 @@ function mayReplace(existing: StoredQueueJob | undefined, { event }: Cause): boo
 export function jobTargetOf(
   context: Context<unknown>,
   queue: Owner,
-  schema: QueueSchema | undefined,
+  schema: SchemaOutputs | undefined,
 ): TriggerTarget<QueueTriggerAction, JobEffect> {
   const { env, values, hooks } = context;
   const name = refuseReserved('queue', queue.name);
@@ -93,8 +93,8 @@ export function jobTargetOf(
 
   const jobOf = async (action: QueueTriggerAction, cause: Cause): Promise<RequestedJob> => {
     checkKnown('the result of a trigger', action, FIELDS);
-    const data = values.encode('data', action.data, VALUE_MAX_BYTES);
-    if (schema !== undefined) await validated(schema, values.decode(data), 'data');
+    const input = values.encode('data', action.data, VALUE_MAX_BYTES);
+    const data = schema === undefined ? input : await schema.settle(input, 'data');
     const caller = hooks.callerOf(cause.onBehalf);
     if (action.dedupeKey !== undefined) {
       const job = newJob(env, data, action, name, caller);

@@ -1,0 +1,119 @@
+/**
+ * Decides what to store of a job or an event that has a schema. Every reader validates it again, and all of them must get
+ * the same output, also if the schema generates a default. See docs/internals/runtime.md#schemas.
+ */
+import { isPlain } from '@quorate/patterns/base';
+import { invalid } from '../../runtime/errors/engine-error.ts';
+import { isSameValue } from '../../runtime/values/compare.ts';
+import { deserialise, serialise } from '../../runtime/values/format.ts';
+import { byteLength } from '../../runtime/values/size.ts';
+import type { Values } from '../../runtime/values/values.ts';
+import { VALUE_MAX_BYTES } from './new-jobs.ts';
+import { type Owner, type QueueSchema, validatedEagerly, validateSynchronously } from './schema.ts';
+
+/** Yields each value to validate, and receives the schema's output or error. So one rule serves both kinds of schema. */
+type Decision = Generator<unknown, string, unknown>;
+
+/** Each method takes the stored form of a value, and returns the one to store instead. */
+export class SchemaOutputs {
+  readonly #values: Values;
+  readonly #schema: QueueSchema;
+  readonly #owner: Owner;
+  #lastSettled: Promise<unknown> = Promise.resolve();
+
+  constructor(values: Values, schema: QueueSchema, owner: Owner = 'queue') {
+    this.#values = values;
+    this.#schema = schema;
+    this.#owner = owner;
+  }
+
+  /** Rejects if the value does not match, or if its readers would get different outputs. */
+  async settle(data: string, what: string): Promise<string> {
+    const decision = this.#decide(data, what);
+    let step = decision.next();
+    while (!step.done) {
+      const validating = Promise.try(validatedEagerly, this.#schema, step.value, what, this.#owner);
+      step = await validating.then(
+        (output) => decision.next(output),
+        (error: unknown) => decision.throw(error),
+      );
+    }
+    return step.value;
+  }
+
+  /** Like `settle`, inside a synchronous transaction. */
+  settleSynchronously(data: string, what: string): string {
+    const decision = this.#decide(data, what);
+    const advance = (value: unknown): IteratorResult<unknown, string> => {
+      let output: unknown;
+      try {
+        output = validateSynchronously(this.#schema, value, what, this.#owner);
+      } catch (error) {
+        return decision.throw(error);
+      }
+      return decision.next(output);
+    };
+    let step = decision.next();
+    while (!step.done) step = advance(step.value);
+    return step.value;
+  }
+
+  /**
+   * For a job whose sender has gone, as from SQL or a schedule. Its attempt reports a payload that does not match. Calls
+   * resolve in their order, also if the schema is asynchronous.
+   */
+  settleIfValid(data: string): Promise<string> {
+    const settling = this.settle(data, 'the payload').catch(() => data);
+    const settled = this.#lastSettled.then(() => settling);
+    this.#lastSettled = settled;
+    return settled;
+  }
+
+  *#decide(data: string, what: string): Decision {
+    // The schema may modify its argument, so each use of the input parses it again.
+    const input = this.#values.unseal(data);
+    const output = yield deserialise(input);
+    const text = storableText(output);
+    if (text === input) return data;
+    if (text !== undefined) {
+      // Only the order of the fields differs, or a date has been parsed. The input stays readable with SQL.
+      if (isSameValue(output, deserialise(input))) return data;
+      const stored = (yield* isUnchanged(text)) ? this.#values.seal(text) : undefined;
+      if (stored !== undefined && byteLength(stored) <= VALUE_MAX_BYTES) return stored;
+    }
+    if (isAlike(output, yield deserialise(input))) return data;
+    throw invalid(
+      `the ${this.#owner}'s schema returns another output each time it checks ${what}, and that output cannot be stored in its place: pass the generated values yourself, or move the schema's transforms into the handler`,
+    );
+  }
+}
+
+function storableText(output: unknown): string | undefined {
+  try {
+    return serialise('the output', output, { maxBytes: VALUE_MAX_BYTES });
+  } catch {
+    return undefined;
+  }
+}
+
+/** Whether the schema accepts its own output, and returns it as it is. */
+function* isUnchanged(text: string): Generator<unknown, boolean, unknown> {
+  try {
+    return isSameValue(yield deserialise(text), deserialise(text));
+  } catch {
+    return false;
+  }
+}
+
+/** Deeper parts count as alike, which also ends the comparison of a circular value. */
+const COMPARED_DEPTH_MAX = 4;
+
+/** Like `isSameValue`, but a part that cannot be stored, such as an instance with private fields, counts as alike. */
+function isAlike(a: unknown, b: unknown, depth: number = 0): boolean {
+  try {
+    return isSameValue(a, b);
+  } catch {
+    if (depth === COMPARED_DEPTH_MAX || !(isPlain(a) || Array.isArray(a))) return true;
+    return Object.entries(a).every(([name, part]) => isAlike(part, Object(b)[name], depth + 1));
+  }
+}
