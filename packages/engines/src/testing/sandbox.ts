@@ -1,6 +1,7 @@
 import { ANY, rejects, throws } from '@quorate/patterns/base';
 import type { TypedCoordinator } from '../api/typed-coordinator.ts';
 import { MemoryBackend } from '../backends/memory/memory-engine.ts';
+import type { PgClient } from '../backends/postgres/client.ts';
 import type { PgliteClient } from '../backends/postgres/driver/pglite.ts';
 import type { Coordinator } from '../coordinator.ts';
 import { orAborted } from '../runtime/async/or-aborted.ts';
@@ -90,14 +91,14 @@ const CLOSE_STEP_MS = 100;
 export function sandbox(options?: SandboxOptions & { readonly sql?: undefined }): Sandbox;
 /**
  * Creates a sandbox whose handlers get a real `tx` of the PGlite database `sql`. Quorate's own writes commit and roll
- * back with it. You close the database, after the sandbox.
+ * back with it. It also takes the calls of a `pg` client, which ORMs make. You close the database, after the sandbox.
  *
  * @example
  * const box = sandbox({ sql: new PGlite() });
  */
 export function sandbox<Own extends PgliteClient>(
   options: SandboxOptions & { readonly sql: SandboxDatabase<Own> },
-): Sandbox<TypedCoordinator<PgliteClient, Own>>;
+): Sandbox<TypedCoordinator<PgliteClient | PgClient, Own & PgClient> & Coordinator<PgClient>>;
 export function sandbox(options: AllOptions = {}): Sandbox<unknown> {
   const parts = partsOf(options);
   const { timeline } = parts;

@@ -15,7 +15,7 @@ export interface TransactionPool {
 function checkConnection(caller: string, tx: object): void {
   const { query, release } = Object(tx);
   if (typeof query !== 'function' || typeof release !== 'function')
-    throw invalid(`${caller} needs the tx of a coordinator on a pool of pg or mysql2, not ${shown(tx)}`);
+    throw invalid(`${caller} needs the tx of a coordinator on a pool of pg or mysql2, or on PGlite, not ${shown(tx)}`);
 }
 
 /**

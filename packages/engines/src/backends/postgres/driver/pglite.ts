@@ -7,6 +7,7 @@ import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { has } from '../../sql/pool.ts';
 import { scoped, TransactionScope } from '../../sql/transaction-scope.ts';
 import { isInFailedTransaction, translatingErrors } from '../errors.ts';
+import { asPgClient } from './pglite-as-pg.ts';
 
 /** A `PGlite` database, or a transaction from its `transaction()`. */
 export interface PgliteClient {
@@ -54,7 +55,7 @@ export async function withPglite<T>(
   const scope = new TransactionScope();
   let failure: { readonly error: unknown } | undefined;
   const run = async (tx: PgliteClient): Promise<T> => {
-    const result = await work(scoped(scope, tx, ['query', 'exec', 'sql']), scope)
+    const result = await work(scoped(scope, asPgClient(tx, db), ['query', 'exec', 'sql']), scope)
       .catch((error: unknown) => {
         failure = { error };
         throw error;
