@@ -62,7 +62,8 @@ export class Stubs {
   #subscribe(target: Target, method: string, values: readonly unknown[]): AsyncGenerator<unknown, void> {
     this.#closing.throwIfAborted();
     const args = serialiseArguments(values, this.#scope.settings.valueBytesMax, `the arguments of ${method}()`);
-    const request: ReadRequest = { kind: 'read', actor: target.actor, method, args };
+    const context = this.#scope.hooks.capture(WITHOUT_CODEC);
+    const request: ReadRequest = { kind: 'read', actor: target.actor, method, args, context };
     return this.#subscriptions.subscribe(request, this.#timeoutOf(target), target.options?.signal);
   }
 

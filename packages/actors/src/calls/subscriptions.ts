@@ -1,6 +1,7 @@
 /**
  * The subscriber's side of subscriptions. A subscriber polls only while it waits for a value, so nothing is buffered
- * and a slow one skips to the latest value. The subscribers of one read in this process share their polls.
+ * and a slow one skips to the latest value. The subscribers of one read in this process share their polls, if they
+ * have the same context.
  *
  * The owner stores nothing about them. After a move or a crash, the caller sends the poll to the next owner.
  */
@@ -61,7 +62,7 @@ export class Subscriptions {
   }
 
   async *#values(request: ReadRequest, timeoutMs: number, signals: Signals): AsyncGenerator<unknown, void> {
-    const key = JSON.stringify([request.actor, request.method, request.args]);
+    const key = JSON.stringify([request.actor, request.method, request.args, request.context]);
     let seen: Value | undefined;
     while (!signals.some((signal) => signal?.aborted)) {
       const feed = this.#feeds.get(key) ?? new Feed(this.#scope, this.#caller, request, () => this.#feeds.delete(key));
