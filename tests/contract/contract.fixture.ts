@@ -3,7 +3,7 @@
  * code.
  *
  * A new feature adds an entry to features.fixture.ts, and one to values.fixture.ts if it stores values. A new
- * backend calls `describeContract`.
+ * backend calls `describeContract`. The folder `neighbours` has one file for each rule that spans several features.
  */
 import { describe, test } from 'vitest';
 import { type CheckName, FEATURES, type Feature } from './features.fixture.ts';

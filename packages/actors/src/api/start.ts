@@ -2,6 +2,7 @@ import type { Coordinator } from '@quorate/engines';
 import {
   attach,
   boundary,
+  CodecUse,
   type Context,
   checkDurable,
   checked,
@@ -70,6 +71,7 @@ export async function startActors<Types extends Readonly<Record<string, AnyActor
     const hosted = settings.clientOnly ? [] : entries.map(([, type]) => type);
     await declareActors(context, settings.group, hosted, running);
     await checkDurable(context);
+    await context.state(CodecUse).admitWork(false);
     const byName = new Map(entries.map(([, type]) => [type.name, type]));
     const join = (): Promise<ActorSystem> => ActorSystem.start(context, byName, settings, network);
     return handleOf(context, await context.state(Startup).run('startActors()', join, options), entries, stopping);

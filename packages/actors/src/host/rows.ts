@@ -14,6 +14,7 @@ const WITH_OUTCOME = [...FIELDS, 'value'];
 export function encodeRecord(values: Values, { state, alarms, outbox, receipts }: ActorRecord): string | undefined {
   const listOf = (items: readonly object[]): string =>
     JSON.stringify(values.hasCodec ? items.map((item) => values.pack(item, FIELDS)) : items);
+  if (!values.hasCodec && alarms.length + outbox.length + receipts.length > 0) values.observer?.onPlainText();
   let fields = state === undefined ? '' : `,"version":${state.version},${stateField(values.seal(state.json))}`;
   if (alarms.length > 0) fields += `,"alarms":${toAscii(listOf(alarms))}`;
   if (outbox.length > 0)
@@ -44,7 +45,10 @@ export function decodeRecord(values: Values, reading: Reading, actor: string, ro
 }
 
 export function encodeSideRow(values: Values, row: SideRow): string {
-  if (!values.hasCodec) return toAscii(JSON.stringify(row));
+  if (!values.hasCodec) {
+    values.observer?.onPlainText();
+    return toAscii(JSON.stringify(row));
+  }
   // Any other value is a position, which tools need.
   const isOutcome = /^[=!]/.test(row.value);
   const deferred = row.deferred && values.pack(row.deferred, FIELDS);

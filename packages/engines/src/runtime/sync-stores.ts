@@ -1,10 +1,16 @@
 import { expectSynchronous, notSynchronous, type SyncStores } from '../ports/sync-transactions.ts';
 import type { Context } from './context.ts';
 import { EngineError } from './errors/engine-error.ts';
+import { CodecUse } from './values/codec-use.ts';
 
 /** Returns the stores of a synchronous transaction. Throws `unsupported` if the backend has no such transactions. */
-export function syncStoresOf<Tx>({ backend }: Context<Tx>, tx: Tx): SyncStores {
-  if (backend.syncTransactions !== undefined) return backend.syncTransactions.within(tx);
+export function syncStoresOf<Tx>(context: Context<Tx>, tx: Tx): SyncStores {
+  const { backend } = context;
+  if (backend.syncTransactions !== undefined) {
+    const stores = backend.syncTransactions.within(tx);
+    context.state(CodecUse).checkSynchronously(stores);
+    return stores;
+  }
   const advice = backend.joined === undefined ? 'use sqlite()' : 'await the calls that take a tx instead';
   throw new EngineError('unsupported', `${backend.name} has no synchronous transactions for within(): ${advice}`);
 }

@@ -6,10 +6,13 @@ import { retentionFor } from '../../features/once/retention.ts';
 export async function claimOf<Tx>(
   { backend, requestKeys }: Coordinator<Tx>,
   key: string,
-  fingerprint: string,
+  print: string,
   ttlMs?: number,
   keepMs?: number,
   replyIfUnfinished?: string,
 ): Promise<string | Claim> {
-  return requestKeys.claim({ key, fingerprint, retention: retentionFor(backend, keepMs), replyIfUnfinished }, ttlMs);
+  return requestKeys.claim(
+    { key, fingerprint: { print }, retention: retentionFor(backend, keepMs), replyIfUnfinished },
+    ttlMs,
+  );
 }

@@ -6,7 +6,7 @@ import { awaitOutcome } from '../../runtime/handlers/outcome.ts';
 import { stateOf } from '../../runtime/process/shared-state.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
 import { storedCopy } from '../../runtime/values/format.ts';
-import { RECORD_MAX_BYTES } from '../../runtime/values/size.ts';
+import { resultMaxBytes } from '../../runtime/values/size.ts';
 import type { CacheLoader } from './options.ts';
 import type { CacheSettings } from './settings.ts';
 
@@ -69,7 +69,8 @@ export class Loader<V> {
   }
 
   #copyOf(key: string, value: V): V {
-    return storedCopy(`the value loaded for ${key}`, value, { maxBytes: RECORD_MAX_BYTES, dropsMethods: true }) as V;
+    const maxBytes = resultMaxBytes(this.#context.memory);
+    return storedCopy(`the value loaded for ${key}`, value, { maxBytes, dropsMethods: true }) as V;
   }
 
   async #withTimeout({ key, load: loader }: Source<V>, onClose: (() => void) | undefined): Promise<V> {

@@ -6,7 +6,7 @@ import { EngineError, messageOf } from '../../runtime/errors/engine-error.ts';
 import { awaitOutcome } from '../../runtime/handlers/outcome.ts';
 import { awaitCodec } from '../../runtime/values/await-codec.ts';
 import { serialise } from '../../runtime/values/format.ts';
-import { RECORD_MAX_BYTES } from '../../runtime/values/size.ts';
+import { resultMaxBytes } from '../../runtime/values/size.ts';
 import type { Completion } from './store-result.ts';
 
 /** Stored in place of a result that cannot be stored. It is not valid JSON, so no result can equal it. */
@@ -80,7 +80,8 @@ export class Callback<Tx, T> {
   #replyOf(result: unknown): string {
     if (result === undefined) return '';
     const what = `the result of ${this.#key}`;
-    return this.#context.values.seal(serialise(what, result, { maxBytes: RECORD_MAX_BYTES, dropsMethods: true }));
+    const { values, memory } = this.#context;
+    return values.seal(serialise(what, result, { maxBytes: resultMaxBytes(memory), dropsMethods: true }));
   }
 
   #unstorable(error: unknown): string {

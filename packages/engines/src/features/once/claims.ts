@@ -5,10 +5,11 @@ import type { Context } from '../../runtime/context.ts';
 import { checkDurable } from '../../runtime/durability.ts';
 import { EngineError, inProgress } from '../../runtime/errors/engine-error.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
+import { CodecUse } from '../../runtime/values/codec-use.ts';
 import { Lock, type LockOptions } from '../lock/lock.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import { OpenWork } from './open-work.ts';
-import { recordName, replyIn } from './record.ts';
+import { type Fingerprint, recordName, replyIn } from './record.ts';
 import { getUnexpired, type Retention } from './retention.ts';
 import { StartMarker } from './start-marker.ts';
 import { START_TIMEOUT_MS } from './start-timeout.ts';
@@ -32,7 +33,7 @@ export interface Claim {
 
 export interface KeyRequest {
   readonly key: string;
-  readonly fingerprint: string;
+  readonly fingerprint: Fingerprint;
   readonly retention?: Retention | undefined;
   /** The reply for later calls if the work starts but never ends. Without it, the next call runs the work again. */
   readonly replyIfUnfinished?: string | undefined;
@@ -78,7 +79,7 @@ async function claimNow<Tx>(
     withTimeout(context.env, options.timeoutMs ?? REQUEST_TIMEOUT_MS, `reading the result of ${key}`, call);
   const lookUp = async (held?: LockHandle<Tx>) => {
     const stored = await inTime(() => getUnexpired(records, name, retention, 'removeIfOver', held));
-    return stored && { revision: stored.revision, ...replyIn(stored, key, fingerprint)! };
+    return stored && { revision: stored.revision, ...replyIn(context.values, stored, key, fingerprint)! };
   };
   const before = await lookUp();
   if (before !== undefined && before.startedBy === undefined) return before.reply;
@@ -86,6 +87,8 @@ async function claimNow<Tx>(
     await context.shutdown.throttleRefusal();
     throw inProgress(key);
   }
+  const admitting = context.state(CodecUse).admitWork(fingerprint.print !== '');
+  if (admitting !== undefined) await admitting;
   // The steps of a saga that has started must be able to finish on a full backend.
   const held = await new Lock(context, name, options, { isNewWork: !key.startsWith('saga/') }).tryAcquire();
   if (held === undefined) {
@@ -100,7 +103,7 @@ async function claimNow<Tx>(
     if (replyIfUnfinished !== undefined) {
       marker = new StartMarker(context, held, retention);
       const existing = await marker.write(fingerprint, replyIfUnfinished);
-      if (existing !== undefined) return replyIn(existing, key, fingerprint)!.reply;
+      if (existing !== undefined) return replyIn(context.values, existing, key, fingerprint)!.reply;
     } else {
       const found = await lookUp(held);
       if (found !== undefined && found.startedBy === undefined) return found.reply;

@@ -15,7 +15,7 @@ import { criticalSection } from '../lock/critical-section.ts';
 import { Callback, notStored } from './callback.ts';
 import { claimKey, type KeyRequest } from './claims.ts';
 import { OpenWork } from './open-work.ts';
-import { recordName } from './record.ts';
+import { NO_CONTENT, recordName, storedFingerprintOf } from './record.ts';
 import { retentionFor } from './retention.ts';
 import { type Completion, storeResult, writeWithFallback } from './store-result.ts';
 import { aloneIn, onceWithin, refuseIfRunning, type TransactionResult, withTransaction } from './transactional.ts';
@@ -87,14 +87,15 @@ export async function once<Tx, T>(
 }
 
 export function keyRequestOf<Tx>(
-  { backend }: Context<Tx>,
+  { backend, values }: Context<Tx>,
   key: string,
   { body, keepMs }: Pick<OnceOptions, 'body' | 'keepMs'>,
 ): KeyRequest {
   const retention = retentionFor(backend, keepMs);
   if (body !== undefined && typeof body !== 'string' && !isBytes(body))
     throw invalid(`body must be a string or bytes, not ${shown(body)}`);
-  return { key, fingerprint: body === undefined ? '' : fingerprintOf([body]), retention };
+  const fingerprint = body === undefined ? NO_CONTENT : storedFingerprintOf(values, fingerprintOf([body]));
+  return { key, fingerprint, retention };
 }
 
 async function dispatch<Tx, T>(

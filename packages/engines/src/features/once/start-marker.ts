@@ -11,7 +11,7 @@ import { isTransient } from '../../runtime/errors/classify.ts';
 import { EngineError, inProgress } from '../../runtime/errors/engine-error.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
-import { encodeRecord, startedBy } from './record.ts';
+import { encodeRecord, type Fingerprint, startedBy } from './record.ts';
 import { type Retention, scheduleExpiry } from './retention.ts';
 import { type Attempt, attemptsAt, retryInBackground, writeResult } from './write-retries.ts';
 
@@ -43,7 +43,7 @@ export class StartMarker<Tx> {
    * Stores the marker, or returns the record that the key already has. If this rejects, the work must not start, and a
    * marker that may have been written is removed in the background.
    */
-  async write(fingerprint: string, replyIfUnfinished: string): Promise<StoredRecord | undefined> {
+  async write(fingerprint: Fingerprint, replyIfUnfinished: string): Promise<StoredRecord | undefined> {
     const { name } = this.#held;
     const writing = this.#write(encodeRecord(fingerprint, replyIfUnfinished, this.#held.token));
     try {

@@ -5,7 +5,7 @@ import type { Context } from '../../runtime/context.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { holderOf } from '../lock/holder.ts';
 import { OpenWork } from './open-work.ts';
-import { encodeRecord } from './record.ts';
+import { encodeRecord, type Fingerprint } from './record.ts';
 import { type Retention, scheduleExpiry } from './retention.ts';
 import { attemptsAt, isWorthRetrying, writeResult } from './write-retries.ts';
 
@@ -68,7 +68,7 @@ export interface Completion {
 
 /** Writes the reply, or else its fallback. In the latter case, it still rejects with the backend's refusal. */
 export async function writeWithFallback(
-  fingerprint: string,
+  fingerprint: Fingerprint,
   { reply, fallback }: Completion,
   write: (record: Uint8Array) => Promise<void>,
 ): Promise<void> {

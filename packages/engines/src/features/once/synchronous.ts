@@ -23,10 +23,11 @@ export function onceSynchronously<Tx, T>(
   const { records, isHeld, savepoint } = syncStoresOf(context, tx);
   const callback = new Callback(context, key, fn);
   if (retention !== undefined) records.removeIfOver(name);
-  const before = replyIn(records.get(name), key, fingerprint);
+  const before = replyIn(context.values, records.get(name), key, fingerprint);
   // The asynchronous `once()` holds the lease of this name while its work runs.
   if ((before === undefined || before.startedBy !== undefined) && isHeld(name)) throw inProgress(key);
   if (before !== undefined) return callback.resultOf(before.reply);
+  if (fingerprint.print !== '') context.values.observer?.onPlainText();
   // A caller that catches the error and commits must not keep half of the work without its key.
   const reply = savepoint(() => {
     const what = 'the callback of once()';

@@ -4,9 +4,10 @@ import type { Context } from '../../runtime/context.ts';
 import { isTooLarge } from '../../runtime/errors/classify.ts';
 import { EngineError, inProgress, invalid } from '../../runtime/errors/engine-error.ts';
 import { acquireTransactionSlot, type TransactionSlot } from '../../runtime/limiter/transaction-slots.ts';
+import { CodecUse } from '../../runtime/values/codec-use.ts';
 import type { KeyRequest } from './claims.ts';
 import { OpenWork } from './open-work.ts';
-import { encodeRecord, recordName, replyIn, type StoredReply } from './record.ts';
+import { encodeRecord, type Fingerprint, recordName, replyIn, type StoredReply } from './record.ts';
 import { getUnexpired, scheduleExpiry } from './retention.ts';
 import { START_TIMEOUT_MS, StartTimeout } from './start-timeout.ts';
 import type { Completion } from './store-result.ts';
@@ -85,14 +86,16 @@ export async function onceWithin<Tx>(
   const found =
     transactions.find?.(tx, name, claimed) ??
     getUnexpired(records, name, retention, isMine ? 'removeIfOver' : 'isOver');
-  const before = replyIn(await found, key, fingerprint);
+  const before = replyIn(context.values, await found, key, fingerprint);
   if (before !== undefined) {
     await transactions.confirm?.(tx, name);
     return before;
   }
   if (!isMine) throw inProgress(key);
-  const latest = replyIn(await transactions.latest?.(tx, name, isNew), key, fingerprint);
+  const latest = replyIn(context.values, await transactions.latest?.(tx, name, isNew), key, fingerprint);
   if (latest !== undefined) return latest;
+  const admitting = context.state(CodecUse).admitWork(fingerprint.print !== '', tx);
+  if (admitting !== undefined) await admitting;
   const pinned = isNew ? undefined : await transactions.pin?.(tx, name, claimed);
   const add = async (record: Uint8Array): Promise<void> => {
     const adding = isNew ? transactions.add?.(tx, name, record) : pinned?.add(record);
@@ -116,7 +119,7 @@ export async function onceWithin<Tx>(
 }
 
 async function addWithFallback(
-  fingerprint: string,
+  fingerprint: Fingerprint,
   { reply, fallback }: Completion,
   add: (record: Uint8Array) => Promise<void>,
 ): Promise<TransactionResult> {

@@ -15,6 +15,7 @@ import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { fingerprintOf } from '../../runtime/fingerprint.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
 import { syncStoresOf } from '../../runtime/sync-stores.ts';
+import { CodecUse } from '../../runtime/values/codec-use.ts';
 import { Companions, companionQueueOf } from '../queue-jobs/companion-queues.ts';
 import { newJob } from '../queue-jobs/new-jobs.ts';
 import { noTransactions, queueStoreOf } from '../queue-jobs/store.ts';
@@ -109,6 +110,7 @@ export class ScheduleStore<Tx> {
   async change(id: string, change: Change, tx?: Tx, known?: Found): Promise<Changed> {
     const { clock } = this.context.env;
     const records = this.#records(tx);
+    if (tx !== undefined) await this.context.state(CodecUse).checkWithin(tx);
     for (let found = known ?? (await this.read(id, tx)); ; found = await this.read(id, tx)) {
       const { record: before, revision } = found;
       const record = change(before);

@@ -3,6 +3,7 @@
  * then refuses to store plain text. One that was already storing values goes on, so a deployment can introduce a codec.
  */
 import type { Backend } from '../../ports/backend.ts';
+import type { SyncStores } from '../../ports/sync-transactions.ts';
 import { Precondition } from '../async/precondition.ts';
 import type { EngineEnv } from '../async/time.ts';
 import { isTransient } from '../errors/classify.ts';
@@ -22,6 +23,7 @@ const FIRST_WRITES: Readonly<Record<string, number>> = {
   'queues.add': 2,
   'queues.post': -1,
   'streams.append': 2,
+  'outboxes.append': 0,
 };
 
 interface Runtime {
@@ -42,6 +44,8 @@ export class CodecUse implements CodecObserver {
   #reading: Promise<boolean> | undefined;
   /** Whether the record existed when this coordinator first read it. */
   #isRequired: boolean | undefined;
+  /** The reads in the application's transactions. Later requests of the same transaction must not overtake them. */
+  readonly #readsWithin = new Map<unknown, Promise<void>>();
   /** Not met once a value has been turned into plain text before the record was read. */
   readonly #mayWrite = new Precondition(async () => {
     await this.prepare();
@@ -99,12 +103,66 @@ export class CodecUse implements CodecObserver {
     return this.#isRequired === true && this.#isChecked;
   }
 
-  /** Makes a request wait until the record has been read, if it may carry plain text. One with `tx` cannot wait. */
+  /** Makes a request wait until the record has been read, if it may carry plain text. */
   guard(port: string, method: string, send: Send): Send {
     const txIndex = FIRST_WRITES[`${port}.${method}`];
     if (txIndex === undefined || this.#context.values.hasCodec) return send;
     const checked = this.#mayWrite.before(send);
-    return (...args) => (txIndex >= 0 && args[txIndex] !== undefined ? send : checked)(...args);
+    return (...args) => {
+      const tx = txIndex >= 0 && this.#context.backend.joined !== undefined ? args[txIndex] : undefined;
+      if (tx === undefined) return checked(...args);
+      return this.checkWithin(tx)?.then(() => send(...args)) ?? send(...args);
+    };
+  }
+
+  beforeWrite<T>(send: () => Promise<T>): Promise<T> {
+    return this.#mayWrite.before(send)();
+  }
+
+  /** Like `guard`, before a write through `tx`. Returns undefined if the write may start immediately. */
+  checkWithin(tx: unknown): Promise<void> | undefined {
+    const isKnown = this.#mayWrite.isMet || this.#isRequired === false;
+    if (isKnown && !this.#readsWithin.has(tx)) return undefined;
+    return this.#readWithin(tx).then(() => {
+      if (this.#isRequired === true) throw refusal();
+    });
+  }
+
+  /** Like `checkWithin`, in a synchronous transaction. Afterwards `onPlainText` knows the answer. */
+  checkSynchronously({ records }: SyncStores): void {
+    if (!this.#isUnread) return;
+    this.#isRequired = records.get(KEY) !== undefined;
+    if (this.#isRequired && !this.#mayWrite.isMet) throw refusal();
+  }
+
+  /**
+   * Reads the record before work that runs only once, whose result is stored afterwards. Returns undefined if the work
+   * may start immediately.
+   *
+   * @param hasDigest Whether a digest of the request is stored with the result. It would confirm a guess.
+   */
+  admitWork(hasDigest: boolean, tx?: unknown): Promise<void> | undefined {
+    const check = (): undefined => {
+      if (hasDigest && !this.#context.values.hasCodec) this.onPlainText();
+    };
+    if (!this.#isUnread) return check();
+    return (tx === undefined ? this.prepare() : this.#readWithin(tx)).then(check);
+  }
+
+  /** Another connection may never become free while the caller's transaction is open, so this uses its own. */
+  #readWithin(tx: unknown): Promise<void> {
+    return this.#readsWithin.getOrInsertComputed(tx, () => {
+      const read = async (): Promise<void> => {
+        if (!this.#isUnread) return;
+        const record = await this.#context.backend.joined!.records(tx).get(KEY);
+        this.#isRequired ??= record !== undefined;
+      };
+      return read().finally(() => this.#readsWithin.delete(tx));
+    });
+  }
+
+  get #isUnread(): boolean {
+    return this.#isRequired === undefined && this.#isChecked && !this.#context.values.hasCodec;
   }
 
   /** Whether any coordinator with a codec has used the namespace. Concurrent calls share a request, and keep their order. */

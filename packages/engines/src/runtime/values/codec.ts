@@ -2,8 +2,8 @@
  * Transforms every stored value of the application, usually to encrypt it. Both functions are synchronous, and `encode`
  * may return another text each time. They run without an async context. Names, ids and keys are not encoded.
  *
- * Nor are times, states, trace contexts, warnings and the SHA-256 fingerprints of idempotent requests. On Redis, the
- * values of stores, presence and channels are encoded, and stores of the types `set`, `text` and `counter` are refused.
+ * Nor are times, states, trace contexts and warnings. On Redis, the values of stores, presence and channels are
+ * encoded, and stores of the types `set`, `text` and `counter` are refused.
  * A schedule's input and context are encoded again whenever it starts work.
  *
  * If `encode` throws, the reason is `unencodable`. The result of a job or of `once()` waits ten seconds for it to work

@@ -1,4 +1,5 @@
 /** The size limits of stored values. They count bytes of UTF-8. */
+import type { MemoryBudgets } from '@quorate/patterns/resilience';
 import { EngineError } from '../errors/engine-error.ts';
 
 const encoder = new TextEncoder();
@@ -22,6 +23,9 @@ export function checkSize(what: string, text: string, maxBytes: number): string 
 
 /** The limit of values for which the backend's own limit is usually the lower one, such as a cached value. */
 export const RECORD_MAX_BYTES: number = 64 * 2 ** 20;
+/** The same for a callback's result, or an eighth of a small heap, because storing it takes several copies. */
+export const resultMaxBytes = ({ calls }: MemoryBudgets): number =>
+  Math.min(RECORD_MAX_BYTES, Math.floor(calls.maxBytes / 2));
 /** The limit of the values in one atomic request, and of those in one page of a listing. */
 export const BATCH_MAX_BYTES: number = 16 * 2 ** 20;
 

@@ -33,6 +33,8 @@ export interface CodecObserver {
   onEncoded(): void;
   /** Throws if the value must not be stored. */
   onPlainText(): void;
+  /** Calls `send` once it is known that the values so far may be stored. Calls keep their order. */
+  beforeWrite<T>(send: () => Promise<T>): Promise<T>;
 }
 
 /** These reveal hardly more than the name of a signal, which is never encoded. */
@@ -150,6 +152,11 @@ export class Values {
     return unpacked as T;
   }
 
+  /** For a write that passes through no port of the backend. See {@link CodecObserver}. */
+  beforeWrite<T>(send: () => Promise<T>): Promise<T> {
+    return this.observer?.beforeWrite(send) ?? send();
+  }
+
   /** Applies the codec, if there is one, to a result of `serialise`. */
   seal(text: string): string {
     const codec = this.#codec;
@@ -182,8 +189,9 @@ export class Values {
     return this.seal(serialise(what, value, rules));
   }
 
-  #open({ typedValue, encodedValue, refusedValue }: Envelope, reading: Reading): unknown {
-    if (typedValue !== undefined) return reviveTyped(typedValue);
+  #open(envelope: Envelope, reading: Reading): unknown {
+    const { typedValue, encodedValue, refusedValue } = envelope;
+    if (typedValue !== undefined) return reviveTyped(envelope);
     if (refusedValue !== undefined) {
       if (reading === 'inspect') return undefined;
       const message = `the work has completed, but its result was not stored: ${this.inspectText(refusedValue.message)}`;

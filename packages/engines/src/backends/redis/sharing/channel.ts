@@ -29,7 +29,8 @@ export class RedisChannel<T = Json> implements SharedChannel<T> {
 
   async publish(message: T): Promise<void> {
     const text = textOf(this.#parts.values, message, 'a message');
-    await this.#parts.pendingCalls.run(text.length, () => this.#publisher.publish(this.#storeKeys, this.name, text));
+    const send = () => this.#publisher.publish(this.#storeKeys, this.name, text);
+    await this.#parts.pendingCalls.run(text.length, () => this.#parts.values.beforeWrite(send));
   }
 
   [Symbol.asyncIterator](): AsyncIterableIterator<T> {

@@ -215,15 +215,16 @@ export class RedisPresence<T = Json> implements SharedPresence<T> {
   }
 
   async join(id: string, data?: T): Promise<void> {
-    await this.#presences.join(
-      this.name,
-      wellFormedKey(id, 'an id'),
-      textOf(this.#presences.values, data ?? null, 'data'),
-    );
+    const { values } = this.#presences;
+    const member = wellFormedKey(id, 'an id');
+    const text = textOf(values, data ?? null, 'data');
+    await values.beforeWrite(() => this.#presences.join(this.name, member, text));
   }
 
   async leave(id: string): Promise<void> {
-    await this.#presences.leave(this.name, wellFormedKey(id, 'an id'));
+    const member = wellFormedKey(id, 'an id');
+    // It must not overtake a `join()` that waits for the check.
+    await this.#presences.values.beforeWrite(() => this.#presences.leave(this.name, member));
   }
 
   async list(): Promise<SharedPresent<T>[]> {

@@ -186,8 +186,8 @@ export abstract class RedisStore<V> implements WatchableStore<V> {
       this.#run(script, keys, [this.#storeKeys.channel, name, ...args, ...numbers]);
     const group = this.#epoch() ?? (script === ADD ? 'additions' : undefined);
     const length = args.reduce((sum, text) => sum + text.length, 0);
-    const write = (): Promise<unknown> =>
-      this.#pendingCalls.run(length, () => this.order.run(value, group, () => this.writer.numbered(send)));
+    const checked = (): Promise<unknown> => this.#values.beforeWrite(() => this.writer.numbered(send));
+    const write = (): Promise<unknown> => this.#pendingCalls.run(length, () => this.order.run(value, group, checked));
     return Number(await this.withinTimeout(options, write));
   }
 

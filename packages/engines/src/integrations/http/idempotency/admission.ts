@@ -5,19 +5,22 @@
 import type { Coordinator } from '../../../coordinator.ts';
 import { TTL_MS } from '../../../features/lock/ttl.ts';
 import type { Claim } from '../../../features/once/claims.ts';
+import { storedFingerprintOf } from '../../../features/once/record.ts';
 import type { TransactionClaim } from '../../../features/once/request-keys.ts';
 import { EngineError, invalid, isEngineError, shown } from '../../../runtime/errors/engine-error.ts';
 import { fingerprintOf } from '../../../runtime/fingerprint.ts';
-import { BODY_MAX_BYTES, type RequestClaim } from './completion.ts';
+import type { RequestClaim } from './completion.ts';
 import { exchangeOf, transactionsOf } from './exchange.ts';
 import { KEY_MAX_CHARS, keyIn, storageKey } from './keys.ts';
 import { claimsSameKey, conflictBetween } from './layers.ts';
 import type { IdempotencyOptions } from './options.ts';
 import { IN_PROGRESS, INTERRUPTED, INVALID_KEY, OTHER_CREDENTIALS, OTHER_REQUEST } from './problems.ts';
+import { canonicalFingerprint } from './request-body/canonical.ts';
 import type { Upload } from './request-body/uploads.ts';
 import { forAcceptEncoding } from './response/codings.ts';
 import { withCodec } from './response/encoded-claim.ts';
 import { type HeaderList, type HttpResponse, withPreset } from './response/http-response.ts';
+import { StoreLimit } from './response/store-limit.ts';
 import { replayOf, type StoredResponse, storedForm } from './response/stored-response.ts';
 
 export interface IncomingRequest {
@@ -26,6 +29,7 @@ export interface IncomingRequest {
   readonly url: string;
   /** The `Idempotency-Key` header. */
   readonly key: string | undefined;
+  readonly contentType?: string | undefined;
   readonly acceptEncoding?: string | undefined;
   /** Earlier releases stored a digest of these headers with a response that had no `sender`. */
   readonly credentials?: readonly [authorization: unknown, cookie: unknown] | undefined;
@@ -112,14 +116,15 @@ async function admitWithKey<Tx>(
 }
 
 function claimName<Tx>(
-  { requestKeys }: Coordinator<Tx>,
+  { requestKeys, context }: Coordinator<Tx>,
   name: string,
-  { method, url, body }: IncomingRequest,
+  { method, url, contentType = '', body }: IncomingRequest,
   { transaction, rerunAfterCrash, keepMs, ttlMs }: IdempotencyOptions,
 ): Promise<string | Claim | TransactionClaim<Tx>> {
+  const canonical = canonicalFingerprint(method, url, contentType, body);
   const request = {
     key: name,
-    fingerprint: fingerprintOf([method, url, body]),
+    fingerprint: storedFingerprintOf(context.values, fingerprintOf([method, url, body]), canonical),
     retention: requestKeys.retention(keepMs),
     replyIfUnfinished: rerunAfterCrash === true ? undefined : REPLY_IF_UNFINISHED,
   };
@@ -133,6 +138,7 @@ function requestClaim<Tx>(
   key: Claim | TransactionClaim<Tx>,
 ): RequestClaim {
   const isTransaction = 'tx' in key;
+  const limit = shared.context.state(StoreLimit);
   if (isTransaction) transactionsOf(request.request as object).set(shared, key.tx);
   return {
     key,
@@ -141,7 +147,8 @@ function requestClaim<Tx>(
     run: isTransaction ? key.run : callDirectly,
     exchange: exchangeOf(request.exchange),
     warnings: shared.requestKeys.warnings,
-    bodyMaxBytes: Math.min(options.answerMaxBytes ?? BODY_MAX_BYTES, BODY_MAX_BYTES),
+    limit,
+    bodyMaxBytes: limit.bodyMaxBytes(options.answerMaxBytes),
     orphanMs: Math.min(Math.ceil(ORPHAN_TTLS * (options.ttlMs ?? TTL_MS)), 2 ** 31 - 1),
     keepsAll: options.keepsAll === true,
     preset: request.preset ?? [],

@@ -13,10 +13,8 @@ import {
   withoutPreset,
   withPreset,
 } from './response/http-response.ts';
+import type { StoreLimit } from './response/store-limit.ts';
 import { storedForm } from './response/stored-response.ts';
-
-/** The base64 form of a larger body would exceed the maximum length of a string. */
-export const BODY_MAX_BYTES: number = 380 * 2 ** 20;
 
 /** The right to run a request's handler. Like `Exchange`, it must not refer to the request or the response. */
 export interface RequestClaim {
@@ -29,6 +27,7 @@ export interface RequestClaim {
   run<T>(handler: () => T): T;
   readonly exchange: Exchange;
   readonly warnings: Warnings;
+  readonly limit: StoreLimit;
   readonly bodyMaxBytes: number;
   /** How long the response may take after its client has left. */
   readonly orphanMs: number;
@@ -37,11 +36,14 @@ export interface RequestClaim {
   readonly uploadRead?: (() => UploadRead | undefined) | undefined;
 }
 
-function keep({ key, bodyMaxBytes, preset, uploadRead }: RequestClaim, response: HttpResponse): Promise<void> {
+function keep({ key, limit, bodyMaxBytes, preset, uploadRead }: RequestClaim, response: HttpResponse): Promise<void> {
   const upload = uploadRead?.();
   const fallback = storedForm({ ...TOO_LARGE, upload });
   const fits = response === INTERRUPTED || response.body.length <= bodyMaxBytes;
-  return key.keep(fits ? storedForm({ ...withoutPreset(preset, response), upload }) : fallback, fallback);
+  if (!fits) return key.keep(fallback, fallback);
+  return limit.run(response.body.length, () =>
+    key.keep(storedForm({ ...withoutPreset(preset, response), upload }), fallback),
+  );
 }
 
 /**

@@ -39,9 +39,9 @@ export interface IdempotencyOptions<R = any> {
   readonly keepMs?: number | undefined;
   /**
    * Maximum size of a stored response body, in bytes. A larger response is sent but not stored, and a retry gets 500.
-   * The default, 380 MiB, is also the maximum.
+   * The default is a fortieth of the heap's limit, which is 100 MiB of 4 GiB. The maximum is 380 MiB.
    *
-   * Storing a response briefly takes about ten times its size in memory, so lower it on export routes. A response must
+   * Storing a response briefly takes about ten times its size in memory, so large ones take turns. A response must
    * also fit into a record of the backend.
    */
   readonly answerMaxBytes?: number | undefined;

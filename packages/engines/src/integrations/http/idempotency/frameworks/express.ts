@@ -43,6 +43,7 @@ export async function handleExpress<Tx>(
       method,
       url: originalUrl ?? url,
       key,
+      contentType: headers['content-type'],
       acceptEncoding: headers['accept-encoding'] as string | undefined,
       credentials: [headers.authorization, headers.cookie] as const,
       ...(key === undefined ? { body: undefined } : await bodyOf(request)),

@@ -85,6 +85,7 @@ export function addFastifyHooks<Tx>(shared: Coordinator<Tx>, options: Idempotenc
       method: request.method,
       url: request.url,
       key,
+      contentType: headerOf(request, 'content-type'),
       acceptEncoding: headerOf(request, 'accept-encoding'),
       credentials: [request.headers['authorization'], request.headers['cookie']] as const,
       ...body,

@@ -48,6 +48,7 @@ export async function handleHono<Tx>(
     method: req.method,
     url: pathname + search,
     key,
+    contentType: req.header('content-type'),
     acceptEncoding: req.header('accept-encoding'),
     credentials: [req.header('authorization'), req.header('cookie')] as const,
     body: key === undefined ? '' : await bodyOf(context),

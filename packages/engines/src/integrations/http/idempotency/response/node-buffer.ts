@@ -1,6 +1,6 @@
 /** Holds back a whole Node.js response until its transaction has ended, so that a failed commit can replace it. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { abandon, BODY_MAX_BYTES, commitResponse, type RequestClaim } from '../completion.ts';
+import { abandon, commitResponse, type RequestClaim } from '../completion.ts';
 import { INTERRUPTED } from '../problems.ts';
 import { holdOpen } from './hold-open.ts';
 import { BODYLESS_STATUSES, type HttpResponse, isTruncated } from './http-response.ts';
@@ -15,6 +15,7 @@ import {
   send,
   type Writable,
 } from './node-response.ts';
+import { BODY_MAX_BYTES } from './store-limit.ts';
 
 /** The buffered response is sent with a `Content-Length` and without trailers. */
 const FRAMING = /^(?:content-length|transfer-encoding|trailer)$/i;
