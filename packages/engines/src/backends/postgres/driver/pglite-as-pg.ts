@@ -1,5 +1,4 @@
 /** Lets a transaction of PGlite also take the calls of a `pg` client, so that ORMs run in it as they do in production. */
-import type { PgliteClient } from './pglite.ts';
 
 type Parser = (text: string) => unknown;
 type Callback = (error: unknown, result?: unknown) => void;
@@ -17,17 +16,16 @@ interface Transaction {
 }
 
 /** @param db The database, which lists the types that it would parse itself. */
-export function asPgClient(tx: PgliteClient, db: object): PgliteClient {
-  const own = tx as Transaction;
+export function asPgClient<Tx extends Transaction>(tx: Tx, db: object): Tx {
   const send = async (statement: string | QueryConfig, params?: unknown[], options?: object): Promise<unknown> => {
     const config: QueryConfig = typeof statement === 'string' ? { text: statement } : statement;
     const { text, values, rowMode, types } = config;
     const parsers = types && parsersOf(types, Object.keys(Object(db).parsers ?? {}));
     const all = { ...(rowMode && { rowMode }), ...(parsers && { parsers }), ...options };
     const parameters = params ?? values ?? [];
-    if (parameters.length > 0 || !text.includes(';')) return own.query(text, parameters, all);
+    if (parameters.length > 0 || !text.includes(';')) return tx.query(text, parameters, all);
     // Without parameters, `pg` accepts several statements, and then returns an array.
-    const results = await own.exec(text, all);
+    const results = await tx.exec(text, all);
     return results.length === 1 ? results[0] : results;
   };
   const query = (...parameters: unknown[]): Promise<unknown> | undefined => {
