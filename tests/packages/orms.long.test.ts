@@ -11,7 +11,7 @@ const app = temporaryProjects()('orms');
 const programs = postgresPrograms();
 
 const LIBRARIES = ['drizzle-orm@0.45', 'knex@3', 'kysely@0.29', 'sequelize@6', 'typeorm@1'];
-const DRIVERS = ['pg', '@types/pg', 'postgres@4', 'mysql2'];
+const DRIVERS = ['pg', '@types/pg', 'postgres@4', 'mysql2', '@electric-sql/pglite'];
 const PRISMA = ['prisma@7', '@prisma/client@7', '@prisma/adapter-pg@7', '@prisma/orm-postgres@8'];
 const SCHEMA = `
 generator client {
@@ -24,6 +24,7 @@ model Item {
   id Int @id
 }`;
 
+const TSC_FLAGS = ['--strict', '--skipLibCheck', '--target', 'es2022', '--module', 'nodenext', '--types', 'node'];
 const INSTALL_MS = 600_000;
 
 beforeAll(async () => {
@@ -35,8 +36,7 @@ async function expectAdapters(database: 'postgres' | 'mysql', url: string, names
   const testdata = (name: string): string => readFileSync(new URL(`testdata/${name}.mts.txt`, import.meta.url), 'utf8');
   app.write('orms.mts', testdata('orms'));
   app.write('libraries.mts', testdata(`orms-${database}`));
-  const flags = ['--strict', '--skipLibCheck', '--target', 'es2022', '--module', 'nodenext', '--types', 'node'];
-  await app.run(join(REPOSITORY, 'node_modules/.bin/tsc'), [...flags, '--ignoreConfig', 'orms.mts']);
+  await app.run(join(REPOSITORY, 'node_modules/.bin/tsc'), [...TSC_FLAGS, '--ignoreConfig', 'orms.mts']);
   const results = JSON.parse(await app.run(process.execPath, ['orms.mjs', url]));
 
   const expected = (name: string): object => ({
@@ -64,6 +64,15 @@ test.skipIf(programs === undefined)('PostgreSQL: each ORM shares its transaction
   await app.run(app.path('node_modules/.bin/prisma'), ['generate'], offline);
   const url = `postgres://postgres@${server.host}:${server.port}/postgres`;
   await expectAdapters('postgres', url, [...ON_BOTH, 'prisma-7', 'prisma-8', 'drizzle-postgres-js']);
+});
+
+test('the sandbox: each ORM runs in its transactions, and Drizzle and Kysely pass theirs', async () => {
+  app.write('sandbox.mts', readFileSync(new URL('testdata/orms-sandbox.mts.txt', import.meta.url), 'utf8'));
+  await app.run(join(REPOSITORY, 'node_modules/.bin/tsc'), [...TSC_FLAGS, '--ignoreConfig', 'sandbox.mts']);
+  expect(JSON.parse(await app.run(process.execPath, ['sandbox.mjs']))).toEqual({
+    notes: ['drizzle', 'knex', 'kysely', 'typeorm'],
+    jobs: ['drizzle', 'kysely'],
+  });
 });
 
 test.each(mysqlOrSkipped())('$name: each ORM shares its transactions with Quorate', async (program) => {

@@ -11,6 +11,7 @@ const PROGRAM = join(import.meta.dirname, 'small-heap.fixture.ts');
 test.each<[string, unknown]>([
   ['a large response', { first: ['32 MiB'], repeat: '500' }],
   ['many responses together', { first: ['2 MiB'], repeat: '2 MiB' }],
+  ["a trigger's backlog", 'added'],
   ['a large result of once()', 'too-large'],
   ['a large cached value', 'too-large'],
 ])('%s does not exhaust a heap of 128 MiB', async (scenario, expected) => {

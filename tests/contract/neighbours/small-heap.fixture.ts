@@ -1,5 +1,6 @@
 /** The program of memory-bounds.integration.test.ts. It runs one scenario, and prints what it has observed. */
 import { randomBytes } from 'node:crypto';
+import { setTimeout } from 'node:timers/promises';
 import { type Coordinator, idempotency, openBackend } from '@quorate/engines';
 import express from 'express';
 import { listening } from './http.fixture.ts';
@@ -25,9 +26,20 @@ const sizeOrReason = (result: Promise<Buffer>): Promise<unknown> =>
     ({ reason }) => reason,
   );
 
+/** Each event of the backlog becomes 2 MB of jobs. */
+async function triggerBacklog(shared: Coordinator): Promise<unknown> {
+  const [queue, stream] = [shared.queue('jobs'), shared.stream('events', { partitions: 1 })];
+  await stream.append(Array.from({ length: 80 }, () => ({ key: 'key', body: null })));
+  const jobs = () => Array.from({ length: 4 }, () => ({ data: randomBytes(250_000).toString('hex') }));
+  queue.on(stream, jobs, { from: 'earliest' });
+  while ((await queue.counts()).waiting < 320) await setTimeout(200);
+  return 'added';
+}
+
 const SCENARIOS: Record<string, (shared: Coordinator) => Promise<unknown>> = {
   'a large response': (shared) => respond(shared, 1, 32 * MIB),
   'many responses together': (shared) => respond(shared, 40, 2 * MIB),
+  "a trigger's backlog": triggerBacklog,
   'a large result of once()': (shared) => sizeOrReason(shared.once('key', () => randomBytes(32 * MIB))),
   'a large cached value': (shared) =>
     sizeOrReason(shared.cache('cache', () => randomBytes(32 * MIB), { freshMs: 1000 }).get('key')),

@@ -1,16 +1,18 @@
 /**
  * Creates the runs that were started from SQL. `quorate_start_run()` only adds a request to the workflow's signal
- * queue, which a worker handles later. These functions handle a committed request immediately when its run is needed.
+ * queue, which a worker handles later. So does a signal with `tx` and `startWith`. These functions handle a committed request immediately when its run is needed.
  */
 import { IntakeAheadError } from '../../ports/queue-intake.ts';
 import type { NewQueueJob, StoredQueueJob } from '../../ports/queue-store.ts';
-import { UNFINISHED } from '../queue/management/keyed-jobs.ts';
+import { readEach } from '../../runtime/async/read-each.ts';
+import { pagesOf, UNFINISHED } from '../queue/management/keyed-jobs.ts';
+import { isRefusal } from '../queue/producer/stored-actions.ts';
 import { type QueueSchema, validated } from '../queue-jobs/schema.ts';
-import { REQUESTED_AT } from './storage/format.ts';
+import { isFinished, REQUESTED_AT, STORE_LIMITS } from './storage/format.ts';
 import type { Start } from './storage/run-starts.ts';
-import type { RunStore } from './storage/run-store.ts';
-import type { RelayedStart } from './storage/signal-relay.ts';
-import { startAnyVersion } from './versions/any-version.ts';
+import type { RelayedSignal, RunStore } from './storage/run-store.ts';
+import { type RelayedStart, relay } from './storage/signal-relay.ts';
+import { ANY_VERSION, startAnyVersion } from './versions/any-version.ts';
 
 /**
  * The most jobs that are read to find a run's start request. The SQL function `quorate_start_run()` stores that request
@@ -43,12 +45,52 @@ export async function committedRun(
       continue;
     }
     await startAnyVersion(store, request.id!, input, { [REQUESTED_AT]: job!.addedAtMs });
-    // Cancel the request. If it stayed queued, it could start the run again after the run has been deleted.
-    await store.call(() => port.cancel(signalQueue.name, [id]));
+    await discard(store, id);
     break;
   }
   // Read the run again even if no request was found, because a worker may have handled one meanwhile.
   return store.job(jobId);
+}
+
+/**
+ * For a call that stops a run. Like `committedRun`, but also starts the run that a committed signal with `startWith`
+ * asks for. A worker would otherwise start it after the call. Returns whether the run may be unfinished.
+ */
+export async function startCommitted(store: RunStore, jobId: string, schema?: QueueSchema): Promise<boolean> {
+  if (!store.acceptsTransactions) return false;
+  const { port, signalQueue, context } = store;
+  const [id] = await store.call(() => port.jobsOfKey!(signalQueue.name, jobId, 1));
+  const [job] = id === undefined ? [] : await store.call(() => port.get(signalQueue.name, [id]));
+  const request = job && (context.values.inspect(job.data) as Partial<RelayedSignal> | null);
+  if (request?.message?.start !== undefined) {
+    // A worker reports a signal that is refused.
+    const isDelivered = await relay(store, job!.id, request as RelayedSignal, STORE_LIMITS, anyCode).then(
+      () => true,
+      (error: unknown) => (isRefusal(error) ? false : Promise.reject(error)),
+    );
+    if (isDelivered) await discard(store, job!.id);
+  }
+  const run = await committedRun(store, jobId, schema);
+  return run !== undefined && !isFinished(run);
+}
+
+/** Calls `startCommitted` for every run that has a request in the signal queue. */
+export async function startAllCommitted(store: RunStore, schema?: QueueSchema): Promise<void> {
+  if (!store.acceptsTransactions) return;
+  const { name } = store.signalQueue;
+  const counts = await store.call(() => store.port.counts(name, 1));
+  if (counts.waiting + counts.delayed + counts.running === 0) return;
+  for (const state of UNFINISHED)
+    for await (const { jobs } of pagesOf({ name, store: store.port, request: (send) => store.call(send) }, state))
+      await readEach([...new Set(jobs.flatMap(({ key }) => key ?? []))], (key) => startCommitted(store, key, schema));
+}
+
+const anyCode = (): { readonly version: number } => ({ version: ANY_VERSION });
+
+/** Removes a request that has been handled. If it stayed queued, it could start its run again after a deletion. */
+async function discard(store: RunStore, id: string): Promise<void> {
+  await store.call(() => store.port.cancel(store.signalQueue.name, [id]));
+  await store.call(() => store.port.delete(store.signalQueue.name, [id]));
 }
 
 /**

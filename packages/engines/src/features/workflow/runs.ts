@@ -11,7 +11,7 @@ import type { QueueListOptions, QueueResultOptions } from '../queue/options.ts';
 import { Schedules } from '../schedule/schedules.ts';
 import { partOf, statsOf } from '../stats/stats.ts';
 import type { Stats, WorkflowStatsOptions } from '../stats/types.ts';
-import { committedRun } from './committed-starts.ts';
+import { committedRun, startCommitted } from './committed-starts.ts';
 import { scheduleTargetOf } from './companions.ts';
 import { type CheckedSchemas, checkWorkflowName } from './contract.ts';
 import { applyProposal, proposalFor } from './control/redrive.ts';
@@ -32,6 +32,7 @@ import {
   type WorkflowRunFilter,
   type WorkflowRunPage,
 } from './finding/filter.ts';
+import { deleteDeadLetters } from './finding/leftovers.ts';
 import { countRuns, findPage, type WorkflowRunCounts } from './finding/queries.ts';
 import { checkTags } from './finding/terms.ts';
 import type { Definition, WorkflowRedriveOptions, WorkflowRequestOptions, WorkflowSignalOptions } from './options.ts';
@@ -358,7 +359,7 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
     const { store } = this;
     const jobId = this.jobId(id);
     let result = await this.#requestCancellation(store, id);
-    if (result === 'ended' && this.#mayBeFromSql && (await this.#job(id)) !== undefined)
+    if (result === 'ended' && (await startCommitted(store, jobId, this.#schema)))
       result = await this.#requestCancellation(store, id);
     if (result !== 'stuck') return result !== 'ended' || giveUpFailedRun(store, jobId);
     await store.jobQueue.result(jobId, { waitMaxMs: store.timeoutMs }).catch(() => {});
@@ -376,7 +377,8 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
    */
   cancelAll(filter: WorkflowRunFilter): Promise<number> {
     const store = new BulkRunStore(this.store);
-    return cancelRuns(store, filter ?? {}, async (id) => (await this.#requestCancellation(store, id)) !== 'ended');
+    const cancel = async (id: string): Promise<boolean> => (await this.#requestCancellation(store, id)) !== 'ended';
+    return cancelRuns(store, filter ?? {}, this.#schema, cancel);
   }
 
   async #requestCancellation(store: RunStore, id: string): Promise<PostResult> {
@@ -390,8 +392,7 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
    * `terminate()` again.
    */
   async terminate(id: string): Promise<boolean> {
-    this.jobId(id);
-    if (this.#mayBeFromSql) await this.#job(id);
+    await startCommitted(this.store, this.jobId(id), this.#schema);
     return terminate(this.store, id);
   }
 
@@ -432,6 +433,8 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
    */
   async delete(id: string): Promise<boolean> {
     const job = await this.#job(id);
+    // Signals may have outlived their run, or never found one.
+    if (job === undefined && this.store.seen === undefined) await deleteDeadLetters(this.store, [this.jobId(id)]);
     return job !== undefined && this.store.isSeen(job) && (await deleteRuns(this.store, [job])) > 0;
   }
 

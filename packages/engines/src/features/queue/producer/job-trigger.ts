@@ -137,7 +137,7 @@ export function jobTargetOf(
       await add(effects, signal);
     } catch (error) {
       if (!isRefusal(error)) throw error;
-      if (effects.length === 1) return stored.add(effects[0]!.action, effects[0]!.cause);
+      if (effects.length === 1) return stored.add(effects[0]!.action, effects[0]!.cause, effects[0]!.job.id);
       await apply(effects.slice(0, effects.length >> 1), signal);
       await apply(effects.slice(effects.length >> 1), signal);
     }

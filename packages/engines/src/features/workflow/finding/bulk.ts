@@ -1,6 +1,8 @@
 /** Cancels or redrives the runs that match a filter. */
 import { type EngineError, invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import { checkFunction } from '../../../runtime/validation/arguments.ts';
+import type { QueueSchema } from '../../queue-jobs/schema.ts';
+import { startAllCommitted } from '../committed-starts.ts';
 import { applyProposal, checkRedrive, proposalFor } from '../control/redrive.ts';
 import type { WorkflowRedriveOptions } from '../options.ts';
 import { jobIdOf } from '../storage/format.ts';
@@ -15,6 +17,7 @@ import { changeAll } from './queries.ts';
 export async function cancelRuns(
   store: RunStore,
   filter: WorkflowRunFilter,
+  schema: QueueSchema | undefined,
   cancel: (id: string) => Promise<boolean>,
 ): Promise<number> {
   const query = queryOf(filter);
@@ -22,6 +25,7 @@ export async function cancelRuns(
     throw invalid(
       'cancelAll() needs a state, key, tag, idPrefix or time: to cancel every run, set since to new Date(0)',
     );
+  if (store.seen === undefined) await startAllCommitted(store, schema);
   if (query.phase === 'open' || query.phase === 'dead') return changeAll(store, query, cancel);
   if (query.phase !== undefined)
     throw invalid(`state must be queued, running, waiting or stuck, not ${shown(filter.state)}`);

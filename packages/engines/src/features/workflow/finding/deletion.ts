@@ -7,6 +7,7 @@ import { listStartsOf } from '../storage/generations.ts';
 import { unmarkRun } from '../storage/held-runs.ts';
 import { Replies } from '../storage/replies.ts';
 import { type RunStore, RunStores } from '../storage/run-store.ts';
+import { deleteDeadLetters, deleteUndelivered } from './leftovers.ts';
 import { groupsOf, runIdOf } from './queries.ts';
 import { parentTerm } from './terms.ts';
 
@@ -45,13 +46,16 @@ async function deleteBelongings(store: RunStore, job: StoredQueueJob): Promise<v
 }
 
 /**
- * Deletes finished runs, their descendants and their stored replies to requests. Returns how many of `jobs` no longer
+ * Deletes finished runs with their descendants, replies and late signals. Returns how many of `jobs` no longer
  * exist. Throws if a run has not finished. If `store.seen` is set, runs that no longer meet its condition are kept.
  */
 export async function deleteRuns(store: RunStore, jobs: readonly StoredQueueJob[]): Promise<number> {
   const { port, queue } = store;
   for (const job of jobs) checkFinished(store, job);
   await Promise.all(jobs.map((job) => deleteBelongings(store, job)));
+  const jobIds = jobs.map(({ id }) => id);
+  await deleteUndelivered(store, jobIds);
+  await deleteDeadLetters(store, jobIds);
   let changed = 0;
   for (const state of STATES) {
     const ids = jobs.filter((job) => job.state === state).map(({ id }) => id);
