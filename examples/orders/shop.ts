@@ -63,7 +63,8 @@ export async function startShop<Tx>(shared: Coordinator<Tx>, providers: Provider
       throw new Error('the order was not paid in time'); // runs the compensation, which releases the stock
     }
 
-    await wf.step('ship', ({ key }) => providers.ship(key, order));
+    // The order is paid, so no outage of the carrier may fail it.
+    await wf.step('ship', ({ key }) => providers.ship(key, order), { attemptsMax: 1_000_000 });
     await announce('shipped');
     return { payment: payment.reference };
   });

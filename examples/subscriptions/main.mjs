@@ -4,7 +4,8 @@
 //
 //   the pro plan begins on 2030-02-28
 //   after a declined card: pro, paid until 2030-03-31
-//   the subscription has ended, after charges of 10 and 30
+//   after an outage of the payment service: 1 redriven
+//   the subscription has ended, after charges of 10 and 30 and 30
 import { sandbox } from 'quorate/testing';
 
 const DAY = 86_400_000;
@@ -12,11 +13,13 @@ const PRICES = { basic: 10, pro: 30, none: 0 };
 
 // It skips the months. In production, use postgres(pool) or redis(client).
 await using box = sandbox({ now: new Date('2030-01-31T12:00Z') });
-const shared = box.instance();
+const shared = box.instance({ onWarning() {} });
 
 const charges = new Map(); // stands in for a payment service
 let isDeclined = false;
+let isDown = false;
 function charge(amount, idempotencyKey) {
+  if (isDown) throw new Error('the payment service is down');
   if (!isDeclined) charges.set(idempotencyKey, amount);
   return !isDeclined;
 }
@@ -69,6 +72,11 @@ isDeclined = false;
 await box.advance(7 * DAY);
 const { progress } = await subscriptions.get('ann');
 console.log(`after a declined card: ${progress.plan}, paid until ${dayOf(progress.paidUntil)}`);
+
+isDown = true;
+await box.advance(21 * DAY);
+isDown = false;
+console.log(`after an outage of the payment service: ${await subscriptions.redriveAll()} redriven`);
 
 await subscriptions.request('ann', 'change plan', 'none');
 await box.advance(30 * DAY);

@@ -100,6 +100,18 @@ describe('the orders example', () => {
     expect(await order(10, 'ann')).toBe(201);
   });
 
+  test('ships a paid order after an outage of the carrier', async () => {
+    const { box, shipped, startInstance } = setUp();
+    let isDown = true;
+    const ship = (key: string) => (isDown ? Promise.reject(new Error('the carrier is down')) : shipped.add(key));
+    const app = await startInstance({ ship });
+    await app.pay(await app.order('1'));
+    await box.advance(180 * MINUTE);
+    isDown = false;
+    await box.advance(10 * MINUTE);
+    expect(shipped.size).toBe(1);
+  });
+
   test('refuses invalid requests, and hides an order from other customers', async () => {
     const { api, post, order, pay } = await setUp().startInstance();
     const id = await order('1');

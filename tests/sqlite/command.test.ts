@@ -189,6 +189,22 @@ describe('SQLite by URL', () => {
     expect(groups).toMatch(/\(trigger of workflow orders\).*\(waits of workflow orders\)/s);
   });
 
+  test('the command refuses a seek that would pass over a stopped partition, until it is confirmed', async () => {
+    const url = `sqlite:${newPath()}`;
+    await using shared = await openBackend(url, { onWarning() {} });
+    const events = shared.stream('parcels', { partitions: 4 });
+    await events.append(['a', 'c', 'c'].map((key) => ({ key, body: null })));
+    const consumer = events.consume('mail', ({ key }) => key === 'c' || Promise.reject(new Error('no')), {
+      attemptsMax: 1,
+    });
+    await expect(consumer.stopWhenCaughtUp()).rejects.toMatchObject({ reason: 'group-stopped' });
+    const seek = (...flags: string[]) => quorate('streams', 'seek', 'parcels', 'mail', '2', ...flags, '--engine', url);
+    await expect(seek()).rejects.toMatchObject({
+      stderr: expect.stringMatching(/replay 2 .* over 1 .*--skip-unhandled/),
+    });
+    expect(await seek('--skip-unhandled')).toContain('after position 1, with a lag of 2');
+  });
+
   test('the command names an event that is being retried, and skips it by its position', async () => {
     const url = `sqlite:${newPath()}`;
     await using shared = await openBackend(url, { onWarning: () => {} });

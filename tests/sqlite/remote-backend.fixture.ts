@@ -1,6 +1,7 @@
 /** Runs a backend's requests in another process, so that the conformance cases depend on the file's locks. */
 import { EventEmitter, on } from 'node:events';
 import { type Backend, EngineError } from '@quorate/engines';
+import { UsedIdsError } from '@quorate/engines/internal';
 import type { SqliteDatabase } from '@quorate/engines/sqlite';
 import { Driver, startProcess } from './database.fixture.ts';
 
@@ -31,8 +32,8 @@ interface Reply {
   readonly error?: EngineError;
 }
 
-const revived = ({ code, message, reason, outcome }: EngineError): EngineError =>
-  new EngineError(code, message, { reason, outcome });
+const revived = ({ code, message, reason, outcome, used }: EngineError & Partial<UsedIdsError>): EngineError =>
+  used === undefined ? new EngineError(code, message, { reason, outcome }) : new UsedIdsError(used);
 
 export class RemoteProcess {
   readonly #replies = new EventEmitter();

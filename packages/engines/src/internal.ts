@@ -35,6 +35,7 @@ export {
 export { ServerDrain } from './integrations/http/server-drain.ts';
 export { hostsOf, OpenError, parseBackendUrl, userOf, withoutSecrets } from './open/url.ts';
 export { INTAKE_PREFIX } from './ports/queue-intake.ts';
+export { UsedIdsError } from './ports/used-ids.ts';
 export { orAborted } from './runtime/async/or-aborted.ts';
 export { PendingSet } from './runtime/async/pending-set.ts';
 export { readRecords } from './runtime/async/read-records.ts';

@@ -56,6 +56,7 @@ export const triggerCases: readonly EngineCase[] = [
     expectEqual(await notes.get('c'), undefined, 'a run that was only signalled');
     const { name, owner, stopped } = (await events.groups())[0]!;
     const refused = ['1 not-found', '10 not-found', '12 run-finished', '14 mismatch', '7 mismatch'];
+    await world.until('the dead letters', async () => (await refusedOf(world, `workflow/${notes.name}`)).length >= 5);
     expectEqual(await refusedOf(world, `workflow/${notes.name}`), refused, 'the refused actions');
     expectEqual([name, owner, stopped], [notes.name, { kind: 'workflow', name, role: 'trigger' }, 0], 'the group');
   }),
