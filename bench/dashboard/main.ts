@@ -20,6 +20,9 @@ const COPY_JOB = `insert into quorate_queue_job (id, queue, state, due_at, prior
 select left(md5($1 || n), 24), queue, state, due_at - n * interval '1 ms', priority, key_slots, size, data, result, error
 from quorate_queue_job, generate_series(1, $2::int) n where id = $1 order by 1`;
 
+/** A group of errors that no job has, so that the search for it reads as much as it may. */
+const NO_GROUP = '0'.repeat(16);
+
 const PAGES = [
   'overview',
   'queues',
@@ -29,10 +32,10 @@ const PAGES = [
   'queues&queue=emails&state=completed&search=nobody',
   'queues&sort=dead',
   ...['hour', 'day', 'week', 'month'].map((period) => `queues&queue=queue-7&period=${period}`),
-  `queues&queue=emails&state=dead&error=none`,
+  `queues&queue=emails&state=dead&error=${NO_GROUP}`,
   'workflows',
   'workflows&workflow=orders&period=month',
-  'workflows&workflow=orders&error=none',
+  `workflows&workflow=orders&error=${NO_GROUP}`,
   'workflows&workflow=orders',
   'workflows&workflow=orders&state=failed',
   'workflows&workflow=orders&tag=t7',

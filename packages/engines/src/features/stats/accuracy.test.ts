@@ -122,3 +122,9 @@ test('every run that begins is counted, however it begins', async () => {
   }
   expect((await digests.stats({ since: new Date(START) })).total).toMatchObject({ added: 7, completed: 7 });
 });
+
+test('a script that adds jobs and ends within the minute measures the backlog', async () => {
+  await shared.queue('mail').addMany(jobs(3, word));
+  await box.result(shared.close());
+  expect((await box.instance().queue('mail').stats()).total.backlog).toBe(3);
+});

@@ -19,6 +19,8 @@ const SPREAD_MS = 1000;
 const LAST_WRITE_MS = 1000;
 /** How long `close()` keeps counting added jobs and events. The rest of `LAST_WRITE_MS` is for writing the report. */
 const LAST_COUNT_MS = LAST_WRITE_MS / 2;
+/** `close()` measures no backlog if there are more queues, workflows and streams than this to measure. */
+const LAST_PROBES_MAX = 10;
 /** More figures than this, as from thousands of queues, take several reports. */
 const REPORT_MAX_LENGTH = 250_000;
 /** During an outage, older reports are dropped. */
@@ -82,6 +84,7 @@ export class Recorder {
   #merging: Promise<void> | undefined;
   /** For each worker, a function to call when a minute begins. */
   readonly #workers = new Set<() => void>();
+  #hasWorked = false;
   #unconfirmed = 0;
   #offsetMs: number | undefined;
   #failures = 0;
@@ -165,6 +168,7 @@ export class Recorder {
    * because a script or a SIGTERM may end the process without `close()`. The function never rejects.
    */
   addWorker(onMinute: () => void): () => Promise<void> | undefined {
+    this.#hasWorked = true;
     this.#workers.add(onMinute);
     return () => (this.#workers.delete(onMinute) && this.#workers.size === 0 ? this.#flush() : undefined);
   }
@@ -182,17 +186,33 @@ export class Recorder {
   async #report(): Promise<void> {
     const [timer, minute] = [this.#timer, minuteOf(this.now() - MINUTE_MS / 2)];
     await this.#prepare();
-    const probes = Map.groupBy(this.#probes.keys(), (subject) => this.#probes.get(subject)!);
-    for (const [probe, subjects] of probes) {
-      const backlogs = await probe(this.#context, subjects).catch(() => []);
-      // A stopping worker has written the figures during the probe.
-      if (this.#timer !== timer) return;
-      for (const [subject, part, backlog] of backlogs)
-        this.#open.get(subject)?.boundedTally(part, minute).measured(backlog);
-    }
+    await this.#measure(minute);
+    // A stopping worker has written the figures during the measurement.
+    if (this.#timer !== timer) return;
     await this.#write();
     if (this.unsent.size > 0 && this.#failures < FAILURES_MAX) this.#schedule();
     for (const onMinute of this.#workers) onMinute();
+  }
+
+  /** Measures the backlogs, unless the open figures are written meanwhile. Never rejects. */
+  async #measure(minute: number): Promise<void> {
+    const { epoch } = this;
+    const probes = Map.groupBy(this.#probes.keys(), (subject) => this.#probes.get(subject)!);
+    for (const [probe, subjects] of probes) {
+      const backlogs = await probe(this.#context, subjects).catch(() => []);
+      if (this.epoch !== epoch) return;
+      for (const [subject, part, backlog] of backlogs)
+        this.#open.get(subject)?.boundedTally(part, minute).measured(backlog);
+    }
+  }
+
+  /** A producer may be a script that never sees the end of a minute. Never rejects. */
+  async #measureAtClose(): Promise<void> {
+    const { env } = this.#context;
+    const leftMs = Math.floor(this.#countsUntil - env.clock.monotonic());
+    const isCheap = this.#probes.size > 0 && this.#probes.size <= LAST_PROBES_MAX;
+    if (this.#hasWorked || !isCheap || leftMs <= 0) return;
+    await withTimeout(env, leftMs, 'measuring backlogs', () => this.#measure(minuteOf(this.now()))).catch(() => {});
   }
 
   /** Reads the server's clock if that is due, because it dates the report. Never rejects. */
@@ -211,6 +231,7 @@ export class Recorder {
     if (!hasFigures && this.#merging === undefined) return undefined;
     const write = async (): Promise<void> => {
       await this.#prepare();
+      await this.#measureAtClose();
       await this.#write();
       await this.#merging;
     };

@@ -259,9 +259,12 @@ select id, 'locked', null from ${queueJob} where ${ids} and id not in (select id
   }
 
   async idsWithPrefix(queue: string, prefixes: readonly string[]): Promise<string[]> {
-    // Ids are hexadecimal, so appending "g" gives the upper bound of a prefix.
-    const statement = `select id from json_array_elements_text($2::text::json) prefix, lateral (
-  select id, seq from ${this.#tables.queueJob} where id >= prefix and id < prefix || 'g' and ${IN_QUEUE} offset 0) jobs order by seq`;
+    // Ids are hexadecimal, so appending "g" gives the upper bound of a prefix. The planner expects a fixed share of the
+    // table in each range, which starts JIT compilation in a large one. Each hidden limit divides its estimate by ten.
+    const all = limit(Number.MAX_SAFE_INTEGER);
+    const statement = `select id from unnest(array(select json_array_elements_text($2::text::json))) prefix, lateral (
+  select * from (select id, seq from ${this.#tables.queueJob} where id >= prefix and id < prefix || 'g' and ${IN_QUEUE} ${all}) found
+  ${all}) jobs order by seq`;
     return (await this.#queries.worker(statement, [queue, JSON.stringify(prefixes)])).map((row) => row['id'] as string);
   }
 

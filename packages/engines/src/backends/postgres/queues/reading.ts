@@ -152,16 +152,18 @@ export class ReadingStatements {
    */
   counts(): string {
     const { queue, queueJob: job } = this.#tables;
+    const count = (jobs: string): string => `(select count(*) from (select from ${job} where ${jobs}) found)`;
     // Without `RANK`, the index alone answers the query. With `=`, the planner would drop the `order by`.
-    const jobsIn = (stored: string, state: QueueJobState): string =>
-      isFinished(state)
-        ? `queue = $1 and state between '${state}' and '${state}' order by state`
-        : `${range(this.#tables, stored, state)} order by ${POSITION}`;
+    const indexed = (stored: string): string =>
+      `queue = $1 and state between '${stored}' and '${stored}' order by state`;
+    const batched = count(batchedJobs(this.#tables));
+    const termOf = (stored: string, state: QueueJobState, max: string): string => {
+      if (isFinished(state)) return count(`${indexed(stored)} ${limit(max)}`);
+      if (stored === 'waiting') return `${count(`${indexed(stored)} ${limit(`${batched} + ${max}`)}`)} - ${batched}`;
+      return count(`${range(this.#tables, stored, state)} order by ${POSITION} ${limit(max)}`);
+    };
     const counts = Object.entries(STORED_STATES).map(([state, stored], at) => {
-      const terms = stored.map(
-        (each) => `(select count(*) from (select from ${job}
-    where ${jobsIn(each, state as QueueJobState)} ${limit(`$${at + 2}`)}) found)`,
-      );
+      const terms = stored.map((each) => termOf(each, state as QueueJobState, `$${at + 2}`));
       return `least($${at + 2}::bigint, ${terms.join(' + ')})::text as ${state}`;
     });
     return `select ${counts.join(',\n  ')}, exists (select from ${queue} where name = $1 and paused) as paused`;
