@@ -201,6 +201,21 @@ test('an actor is found through its type, shows its failing message, and can be 
   expect(JSON.stringify(await viewOf('actors', actor))).toContain('This actor has no state and no alarms.');
 }, 60_000);
 
+test('each actor whose messages fail is named, and shows them', async () => {
+  const mailer = defineActor('mailer', {
+    state: () => null,
+    calls: { mail: () => Promise.reject(new Error('bounced')) },
+  });
+  const cart = defineActor('cart', { state: () => 0, calls: { order: (self) => self.send(mailer, self.id).mail() } });
+  const actors = await startActors(shared, { cart, mailer }, { shards: 2, ttlMs: 2000, tls: false });
+  for (const id of ['ann', 'bob']) await actors.cart(id).order();
+  const named = async (): Promise<string[] | undefined> =>
+    (await shared.admin.problems())[0]?.error?.split('; ').sort();
+  await expect.poll(named, { timeout: 30_000 }).toEqual(['ann: bounced', 'bob: bounced']);
+  for (const id of ['ann', 'bob'])
+    expect(JSON.stringify(await viewOf('actors', { group: 'default', type: 'mailer', id }))).toContain('bounced');
+}, 60_000);
+
 test('a signal is not stored in plain text beside a codec, and its numbers are not rounded', async () => {
   const codec = { encode: btoa, decode: atob };
   const encoding = new Coordinator(shared.backend, shared.context.env, undefined, { codec });

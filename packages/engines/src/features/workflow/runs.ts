@@ -330,7 +330,7 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
 
   /** Returns the history of the runs, or of one `step`: throughput, durations and errors. Default: the last hour. */
   async stats(options: WorkflowStatsOptions = {}): Promise<Stats> {
-    const examples = examplesOfRuns(this.store, (id) => this.get(id));
+    const examples = examplesOfRuns(this.store);
     return statsOf(
       this.#context,
       `workflow/${this.name}`,

@@ -4,8 +4,10 @@ import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
 import { isInErrorGroup } from '../../stats/error-groups.ts';
 import { EXAMPLES_SEARCHED, type ExampleSource, jobIdsOf, type KeptError } from '../../stats/examples.ts';
-import { summaryOf, type WorkflowRunInfo, type WorkflowRunSummary } from '../run-info.ts';
+import { summaryOf, type WorkflowRunSummary } from '../run-info.ts';
 import type { RunStore } from '../storage/run-store.ts';
+import { snapshotOf } from '../storage/snapshot.ts';
+import { ID_LENGTH } from './filter.ts';
 import { withValues } from './large-jobs.ts';
 
 /** The phases of the runs that can be in a group of errors. The others need no attention. */
@@ -13,6 +15,7 @@ export const FAILING_PHASES: readonly JobPhase[] = ['failed', 'dead', 'open'];
 
 /** Only the journal has the error of a step that the run has got past. One call reads at most this many. */
 const JOURNALS_MAX = 5;
+const JOURNAL_MAX_LENGTH = 2 ** 20;
 /** A failed run's result is its error, which fits into this size even with a codec. */
 export const FAILURE_MAX_BYTES = 16_384;
 
@@ -38,31 +41,38 @@ export async function inErrorGroup(
   return found;
 }
 
-export function examplesOfRuns(
-  store: RunStore,
-  get: (id: string) => Promise<WorkflowRunInfo | undefined>,
-): ExampleSource {
+export function examplesOfRuns(store: RunStore): ExampleSource {
   const { port, queue, workflow, context } = store;
-  const runOf = (job: StoredQueueJob): WorkflowRunSummary => summaryOf(context.values, workflow, job);
-  function* errorsOf(runs: Iterable<WorkflowRunSummary>): Generator<KeptError> {
-    for (const run of runs) {
+  const read = async (ids: readonly string[]): Promise<StoredQueueJob[]> =>
+    ids.length === 0
+      ? []
+      : Array.fromAsync(withValues(store, await store.call(() => port.get(queue, ids, FAILURE_MAX_BYTES))));
+  function* lastErrorsOf(jobs: readonly StoredQueueJob[]): Generator<KeptError> {
+    for (const job of jobs) {
+      const run = summaryOf(context.values, workflow, job);
       const error = lastErrorOf(run);
       if (error !== undefined) yield { error, id: run.id };
     }
   }
+  async function* stepErrorsOf(job: StoredQueueJob): AsyncGenerator<KeptError> {
+    const { journal } = await snapshotOf(store, job, {
+      lengthMax: JOURNAL_MAX_LENGTH,
+      reading: 'inspect',
+      hasInbox: false,
+    });
+    const { id } = summaryOf(context.values, workflow, job);
+    for (const entry of journal.toReversed())
+      if ('call' in entry && 'error' in entry && entry.error !== undefined)
+        yield { error: entry.error, id, part: entry.call.name };
+  }
   return async function* (wanted) {
-    const jobIds = jobIdsOf(wanted());
-    const runs = new Map<string, WorkflowRunSummary>();
-    const jobs = jobIds.length === 0 ? [] : await store.call(() => port.get(queue, jobIds, FAILURE_MAX_BYTES));
-    for await (const job of withValues(store, jobs)) runs.set(job.id, runOf(job));
-    yield* errorsOf(runs.values());
-    const ids = jobIdsOf(wanted()).flatMap((jobId) => runs.get(jobId)?.id ?? []);
-    for (const id of ids.slice(0, JOURNALS_MAX))
-      for (const { name, failures } of (await get(id))?.steps ?? [])
-        for (const { error } of failures.toReversed()) yield { error, id, part: name };
-    for (const state of ['dead', 'cancelled'] as const) {
-      const page = await store.call(() => port.list(queue, state, EXAMPLES_SEARCHED, undefined, FAILURE_MAX_BYTES));
-      yield* errorsOf(page.jobs.filter(({ isAbridged }) => !isAbridged).map(runOf));
+    const jobs = new Map((await read(jobIdsOf(wanted()))).map((job) => [job.id, job]));
+    yield* lastErrorsOf([...jobs.values()]);
+    const unresolved = jobIdsOf(wanted()).flatMap((id) => jobs.get(id) ?? []);
+    for (const job of unresolved.slice(0, JOURNALS_MAX)) yield* stepErrorsOf(job);
+    for (const phase of ['dead', 'failed'] as const) {
+      const positions = await store.call(() => port.search(queue, { phase, isReversed: true }, EXAMPLES_SEARCHED));
+      yield* lastErrorsOf(await read(positions.map((position) => position.slice(-ID_LENGTH))));
     }
   };
 }

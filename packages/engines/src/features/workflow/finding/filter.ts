@@ -115,6 +115,8 @@ export function inState(query: RunQuery, state: WorkflowRunState): RunQuery {
 
 /** A run's sort key in the index starts with a time, written with this many hexadecimal digits. */
 export const TIME_DIGITS = 14;
+/** It ends with the id of the run's job. */
+export const ID_LENGTH = 24;
 export const timeDigits = (ms: number): string => ms.toString(16).padStart(TIME_DIGITS, '0');
 
 function boundOf(what: string, time: Date | undefined): string | undefined {

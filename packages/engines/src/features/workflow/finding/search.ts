@@ -11,7 +11,7 @@ import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { isInRange } from '../../queue/management/finish-range.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import { FAILING_PHASES, FAILURE_MAX_BYTES, inErrorGroup } from './failed-runs.ts';
-import { beyond, type RunQuery, TIME_DIGITS } from './filter.ts';
+import { beyond, ID_LENGTH, type RunQuery, TIME_DIGITS } from './filter.ts';
 import { finishedJobs, finishPositionOf, follows } from './finished-jobs.ts';
 import { ANY_RUN, idTerm, isAmbiguous } from './terms.ts';
 
@@ -29,7 +29,6 @@ const UNORDERED_MAX = 10_000;
 const SORTED_MAX = 120_000;
 const SORTED_PAGE = 200;
 const GROWTH = 4;
-const ID_LENGTH = 24;
 
 /**
  * A page of jobs that may match a query, in the query's order. `positions` has their sort keys
