@@ -50,7 +50,7 @@ let isFinished = false;
 void shared.election('leader').run(async ({ token, signal }) => {
   if (isFinished) return;
   print(`leads, with token ${token}`);
-  await settings.set('greeting', `hello from ${name}`);
+  await settings.set({ greeting: `hello from ${name}` });
   await once(signal, 'abort');
 });
 if (settings.values.greeting === '') await greeted.promise;

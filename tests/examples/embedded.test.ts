@@ -24,5 +24,6 @@ test('three processes with TLS and users elect a leader, share data, take fiftee
   const turns = [...output.matchAll(/takes turn (\d+)/g)].map(([, turn]) => Number(turn)).sort((a, b) => a - b);
   expect(turns).toEqual(Array.from({ length: 15 }, (_, i) => i + 1));
   expect(output.match(/counts 3 visits/g)).toHaveLength(3);
+  expect(output).toMatch(/quorate.backup is complete.*crdt +\d/s);
   expect(status, output).toBe(0);
 });

@@ -213,7 +213,8 @@ export class ClusterAdministration {
 
   /**
    * Streams a backup of the core, the transactional key-value store and, if the connected member hosts them, the CRDT
-   * stores. It needs the root role, and counts as one of the two streams of {@link snapshot}.
+   * stores. It needs the root role, and counts as one of the two streams of {@link snapshot}. `quorate restore` reads
+   * a file with these chunks. Unlike one from `quorate backup`, it has no checksum.
    *
    * Rejects if a store is unavailable, unless it is listed in `without`. `timeoutMs` applies to each chunk, and its
    * default is one minute.

@@ -15,6 +15,8 @@ export interface FileFormat {
   readonly command: string;
   /** The command that restores it. */
   readonly reader: string;
+  /** The last bytes of a complete stream, in hexadecimal. A file that ends with them needs no footer. */
+  readonly streamEnd?: string;
 }
 
 const CORE_SNAPSHOT: FileFormat = {
@@ -34,6 +36,8 @@ export const CLUSTER_BACKUP: FileFormat = {
   name: 'backup',
   command: 'quorate backup',
   reader: 'quorate restore',
+  // The record `end`. An application saves the stream of `client.cluster.backup()` as it is.
+  streamEnd: '0100000004',
 };
 const MAGIC_BYTES = 8;
 const DIGEST_BYTES = 32;
@@ -55,6 +59,8 @@ export interface SnapshotFile {
   readonly fileBytes: number;
   /** SHA-256 of the content, in hexadecimal. */
   readonly digest: string;
+  /** False for a file without a footer, whose content has not been verified. */
+  readonly hasChecksum: boolean;
   chunks(): AsyncIterable<Uint8Array>;
 }
 
@@ -140,17 +146,25 @@ export async function verifySnapshotFile(file: string, format: FileFormat = CORE
     const { size } = stats;
     if (stats.isDirectory())
       throw new SnapshotFileError(`${file} is a directory: pass a file written by "${format.command}"`);
-    const expected = await readFooter(handle, size, file, format);
+    const hasChecksum = !(await endsWith(handle, size, format.streamEnd));
+    const expected = hasChecksum ? await readFooter(handle, size, file, format) : undefined;
+    const contentBytes = hasChecksum ? size - FOOTER_BYTES : size;
     const hash = createHash('sha256');
-    for await (const chunk of read(handle, size - FOOTER_BYTES)) hash.update(chunk);
+    for await (const chunk of read(handle, contentBytes)) hash.update(chunk);
     const digest = hash.digest();
-    if (!digest.equals(expected)) {
+    if (expected !== undefined && !digest.equals(expected)) {
       throw new SnapshotFileError(`${file} is damaged: its checksum does not match its content; use another backup`);
     }
-    return { fileBytes: size, digest: digest.toString('hex'), chunks: () => stream(file, size - FOOTER_BYTES) };
+    return { fileBytes: size, digest: digest.toString('hex'), hasChecksum, chunks: () => stream(file, contentBytes) };
   } finally {
     await handle.close();
   }
+}
+
+async function endsWith(handle: FileHandle, fileBytes: number, hex: string | undefined): Promise<boolean> {
+  const end = Buffer.from(hex ?? '', 'hex');
+  if (end.length === 0 || fileBytes < end.length) return false;
+  return end.equals((await handle.read(Buffer.alloc(end.length), 0, end.length, fileBytes - end.length)).buffer);
 }
 
 function footer({ magic }: FileFormat, contentBytes: number, digest: Buffer): Buffer {

@@ -48,12 +48,13 @@ function backupCommand(): Command {
         process.exitCode = await withClient(flags, (client, signal) => save(client, file, flags, signal));
         if (process.exitCode !== 0) return;
       }
-      const { fileBytes, digest, chunks } = await withSeconds('verifying', () =>
+      const { fileBytes, digest, hasChecksum, chunks } = await withSeconds('verifying', () =>
         verifySnapshotFile(file, CLUSTER_BACKUP),
       );
+      const state = hasChecksum ? 'is intact' : 'is complete, but has no checksum';
       const summary = await summarizeBackup(withProgress('verified', chunks(), formatBytes, fileBytes));
       const head = flags.verify
-        ? `${file} is intact: ${formatBytes(fileBytes)}`
+        ? `${file} ${state}: ${formatBytes(fileBytes)}`
         : `saved ${formatBytes(fileBytes)} in ${file}`;
       if (flags.json) print(JSON.stringify({ ...summary, fileBytes, digest }, null, 2));
       else print([head, ...linesOf(summary), `sha256  ${digest}`].join('\n'));

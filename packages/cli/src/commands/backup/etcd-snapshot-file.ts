@@ -12,7 +12,7 @@ const DIGEST_BYTES = 32;
 /** The size of a bbolt database is a multiple of this, so a remainder reveals an appended digest. */
 const PAGE_PART_BYTES = 512;
 
-export interface OpenedSnapshot extends SnapshotFile {
+export interface OpenedSnapshot extends Omit<SnapshotFile, 'hasChecksum'> {
   /** The users in an etcd snapshot, whose password hashes remain valid. Undefined for a Quorate snapshot. */
   readonly etcdUsers: Pick<StoredUsers, 'enabled' | 'users'> | undefined;
 }
