@@ -113,3 +113,29 @@ test('members share their stores without seeds, and an empty one has the data wh
   await using c = await start('c');
   expect(await c.store('carts', { type: 'set' }).get('ann')).toEqual(['milk', 'tea']);
 });
+
+test('members that have founded the cluster again do not share the stores of a survivor', async () => {
+  const ports = { x: FIRST + 17, y: FIRST + 18, z: FIRST + 19 };
+  const initialCluster = Object.fromEntries(Object.entries(ports).map(([name, port]) => [name, `127.0.0.1:${port}`]));
+  const start = (name: keyof typeof ports, disk: string = name) =>
+    startNode({
+      name,
+      dataDir: join(directory, disk),
+      port: ports[name],
+      dataPort: 0,
+      initialCluster,
+      logLevel: 'error',
+    });
+  {
+    await using x = await start('x');
+    await using _y = await start('y');
+    await x.ready({ members: 2 });
+    await x.store('names').set('ann', 'Ann');
+  }
+  await using y = await start('y', 'new-y');
+  await using _z = await start('z');
+  await y.ready({ members: 2 });
+  await using survivor = await start('x');
+  await expect(survivor.ready({ members: 2, timeoutMs: 1500 })).rejects.toMatchObject({ code: 'timed-out' });
+  expect(await y.store('names').get('ann')).toBeUndefined();
+});

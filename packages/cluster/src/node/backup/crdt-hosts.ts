@@ -4,7 +4,7 @@
  * hosts, because a host may be down at the time of a backup.
  */
 import type { Env } from '@quorate/env';
-import { sleep } from '@quorate/env/async';
+import { after, sleep } from '@quorate/env/async';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import { findAddress } from '../../protocol/addresses.ts';
 import type { MemberRecord } from '../../protocol/requests.ts';
@@ -16,17 +16,23 @@ const FILE = 'crdt-hosts.txt';
 const EMPTY = new Uint8Array(0);
 const TIMEOUT_MS = 1000;
 const POLL_MS = 10;
+const HISTORY_POLL_MS = 100;
 
 interface CrdtHostsParts {
   readonly env: Pick<Env, 'clock' | 'timers' | 'disk' | 'log'>;
   readonly directory: string;
-  readonly transport: PeerTransport;
+  readonly transport: PeerTransport & { sharesHistory(peer: NodeId): boolean };
   readonly isHost: boolean;
   readonly members: () => readonly MemberRecord[];
 }
 
-/** How the CRDT stores of a member find those of the others. */
+/**
+ * How the CRDT stores of a member find those of the others. An address is passed on only once its member is known to
+ * have this one's history, because stores that have met keep sharing their data.
+ */
 export interface CrdtPeers {
+  /** Whether a connected member has announced an address, even if its history is not known yet. */
+  readonly hasAny: boolean;
   /** Resolves with the known data addresses once all other members have responded, or after a second. */
   addresses(): Promise<string[]>;
   /** Publishes this member's data address. Calls `seek` with those of the others, now and whenever one is announced. */
@@ -40,6 +46,10 @@ export class CrdtHosts implements CrdtPeers {
   /** By member. Undefined if it has no stores, has not started them, or runs a release that does not tell. */
   readonly #addresses: Map<number, string | undefined> = new Map();
   #ownAddress: Uint8Array = EMPTY;
+  /** The members whose latest announcement has not been passed to `#seek`. */
+  readonly #unsought: Set<number> = new Set();
+  #timer: Disposable | undefined;
+  #isClosed = false;
   #seek: ((addresses: readonly string[]) => void) | undefined;
   /** The hosts in the file. Undefined until it has been read. */
   #stored: ReadonlySet<number> | undefined;
@@ -68,7 +78,8 @@ export class CrdtHosts implements CrdtPeers {
     // The list is empty while this node is joining.
     while (!(members().length > 0 && members().every(hasResponded)) && env.clock.monotonic() < deadline)
       await sleep(env, POLL_MS);
-    return this.#knownAddresses;
+    const peers = [...this.#addresses].filter(([peer]) => transport.sharesHistory(peer as NodeId));
+    return peers.flatMap(([, address]) => address ?? []);
   }
 
   announce(address: string, seek: (addresses: readonly string[]) => void): void {
@@ -78,11 +89,24 @@ export class CrdtHosts implements CrdtPeers {
     const peers = new Set([...this.#addresses.keys(), ...members().map(({ id }) => id)]);
     peers.delete(transport.self);
     for (const peer of peers) transport.send(peer as NodeId, Channels.crdtHosts, 'urgent', this.#ownAddress);
-    if (this.#knownAddresses.length > 0) seek(this.#knownAddresses);
+    this.#seekAnnounced();
   }
 
-  get #knownAddresses(): string[] {
-    return [...this.#addresses.values()].filter((address) => address !== undefined);
+  get hasAny(): boolean {
+    return [...this.#addresses.values()].some((address) => address !== undefined);
+  }
+
+  #seekAnnounced(): void {
+    const { env, transport } = this.#parts;
+    this.#timer?.[Symbol.dispose]();
+    if (this.#seek === undefined || this.#isClosed) return;
+    for (const peer of this.#unsought) {
+      const address = this.#addresses.get(peer);
+      if (address !== undefined && !transport.sharesHistory(peer as NodeId)) continue;
+      this.#unsought.delete(peer);
+      if (address !== undefined) this.#seek([address]);
+    }
+    if (this.#unsought.size > 0) this.#timer = after(env, HISTORY_POLL_MS, () => this.#seekAnnounced());
   }
 
   /**
@@ -97,6 +121,8 @@ export class CrdtHosts implements CrdtPeers {
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#timer?.[Symbol.dispose]();
     await this.#disk;
   }
 
@@ -114,7 +140,8 @@ export class CrdtHosts implements CrdtPeers {
     const address = new TextDecoder().decode(encodedAddress);
     const isValid = findAddress(address) !== undefined;
     this.#addresses.set(member, isValid ? address : this.#addresses.get(member));
-    if (isValid) this.#seek?.([address]);
+    if (isValid) this.#unsought.add(member);
+    this.#seekAnnounced();
   }
 
   #record(member: number, isHost: boolean): void {
