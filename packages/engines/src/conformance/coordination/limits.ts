@@ -292,10 +292,11 @@ export const limitCases: readonly EngineCase[] = [
         expectEqual((await ten.tryAcquire({ amount: 10 })).taken, true, 'admission of the full quota in one call');
         expectEqual((await ten.tryAcquire()).taken, false, 'admission beyond the quota');
         expectEqual(
-          (await twenty.tryAcquire({ amount: 20 })).taken,
-          true,
-          'admission under other numbers, which are counted separately',
+          [(await twenty.tryAcquire({ amount: 11 })).taken, (await twenty.tryAcquire({ amount: 10 })).taken],
+          [false, true],
+          'admission under another max, towards which the earlier calls count',
         );
+        expectEqual((await twenty.tryAcquire()).taken, false, 'admission beyond the raised quota');
       }),
   },
   {

@@ -74,9 +74,14 @@ export class RateLimits {
    */
   async #consume(option: string, name: string, quota: Quota): Promise<number> {
     const { env, backend, warnings } = this.#context;
-    const earlier = { name: QUEUE_LIMIT_PREFIX + name, quota, isBucketed: false };
-    const count = (left: Quota) => backend.meters!.consumeWithin(withNumbers(earlier.name, quota), 1, left);
-    const consume = () => this.#context.state(EarlierCounts).consume(earlier, 1, count);
+    const base = QUEUE_LIMIT_PREFIX + name;
+    const counterOf = (numbers: Quota | undefined) => ({
+      name: numbers === undefined ? base : withNumbers(base, numbers),
+      isBucketed: false,
+    });
+    const counted = { limit: `${QUEUE_LIMIT_PREFIX}${option}/${this.#queue}`, quota, counterOf };
+    const count = (left: Quota) => backend.meters!.consumeWithin(withNumbers(base, quota), 1, left);
+    const consume = () => this.#context.state(EarlierCounts).consume(counted, 1, count);
     try {
       return (await withTimeout(env, REQUEST_TIMEOUT_MS, `rate limit of queue ${this.#queue}`, consume)).waitMs;
     } catch (error) {

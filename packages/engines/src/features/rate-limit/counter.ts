@@ -2,7 +2,7 @@ import type { ConsumeResult, Quota } from '../../ports/backend.ts';
 import { sleepUnlessAborted } from '../../runtime/async/time.ts';
 import { asUnknown, EngineError } from '../../runtime/errors/engine-error.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
-import type { EarlierCounter } from './earlier-counts.ts';
+import { type CountedQuota, hasEarlierCounts } from './earlier-counts.ts';
 import { storedNameOf, withNumbers } from './keys.ts';
 import { EXACT_MAX, type Policy } from './policy.ts';
 import { DENIAL_TTL_MS } from './recent-denials.ts';
@@ -59,7 +59,7 @@ export class Counter {
     this.policy = policy;
     this.#state = state;
     this.#what = `request for ${name}`;
-    this.#bucketed = 'max' in rule && (this.hasKey || rule.max > EXACT_MAX) ? rule : undefined;
+    this.#bucketed = 'max' in rule && this.#isBucketed(rule) ? rule : undefined;
   }
 
   async consume(request: CounterRequest): Promise<CounterResponse> {
@@ -78,7 +78,7 @@ export class Counter {
         quota === undefined
           ? await store.left(this.storedName, rule)
           : (await store.consumeBucketed(this.storedName, 0, quota)).remaining;
-      return 'max' in rule ? left - (await this.#state.earlier.used(this.#earlier(rule))) : left;
+      return 'max' in rule ? left - (await this.#state.earlier.used(this.#counted(rule))) : left;
     });
   }
 
@@ -87,7 +87,7 @@ export class Counter {
     const method = this.#bucketed === undefined ? 'reset' : 'resetBucketed';
     await this.#send({ timeoutMs, failsOpen: false }, async () => {
       await store[method](this.storedName);
-      if ('max' in rule) await this.#state.earlier.reset(this.#earlier(rule));
+      if ('max' in rule) await this.#state.earlier.reset(this.#counted(rule));
     });
   }
 
@@ -121,8 +121,16 @@ export class Counter {
     return this.hasKey ? storedNameOf(name, this.#key) : name;
   }
 
-  #earlier(quota: Quota): EarlierCounter {
-    return { name: this.#storedNameOf(this.#name), quota, isBucketed: this.#bucketed !== undefined };
+  #isBucketed({ max }: Quota): boolean {
+    return this.hasKey || max > EXACT_MAX;
+  }
+
+  #counted(quota: Quota): CountedQuota {
+    const counterOf: CountedQuota['counterOf'] = (numbers) => ({
+      name: this.#storedNameOf(numbers === undefined ? this.#name : withNumbers(this.#name, numbers)),
+      isBucketed: this.#isBucketed(numbers ?? quota),
+    });
+    return { limit: this.#name, quota, counterOf };
   }
 
   #send<T>({ timeoutMs, failsOpen }: Timeout, request: () => Promise<T>): Promise<T> {
@@ -143,9 +151,7 @@ export class Counter {
         : store.consumeBucketed(this.storedName, request.amount, left, noteSent);
     };
     const send = (): Promise<ConsumeResult> =>
-      state.earlier.appliesTo(quota)
-        ? state.earlier.consume(this.#earlier(quota), request.amount, count)
-        : count(quota);
+      hasEarlierCounts(quota) ? state.earlier.consume(this.#counted(quota), request.amount, count) : count(quota);
     for (let isRecount = false; ; isRecount = true) {
       const result = await this.#send(request, send).catch((error: unknown) => {
         // The first count has been applied.
