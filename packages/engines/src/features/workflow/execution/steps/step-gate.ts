@@ -6,16 +6,18 @@ import { after } from '@quorate/env/async';
 import { reasonOf } from '@quorate/patterns/base';
 import { type WorkflowCallId, type WorkflowReplay, workflowCallKey } from '@quorate/patterns/workflow';
 import { isCausedByClose, isOutage } from '../../../../runtime/errors/classify.ts';
+import { invalid } from '../../../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../../../runtime/errors/error-details.ts';
 import { fingerprintOf } from '../../../../runtime/fingerprint.ts';
 import { Operation } from '../../../../runtime/tracing/operation.ts';
-import { checkName } from '../../../../runtime/validation/arguments.ts';
+import { checkFrom, checkName } from '../../../../runtime/validation/arguments.ts';
 import type { LockHandle } from '../../../lock/lock-handle.ts';
 import { checkLimit } from '../../../rate-limit/rate-limiter.ts';
 import { checkSize, Semaphore } from '../../../semaphore/semaphore.ts';
 import type { WorkflowLimitOptions } from '../../scope.ts';
 import type { Entry } from '../../storage/format.ts';
 import type { ClaimedRun } from '../journal/journal.ts';
+import { RateTurns } from './rate-turns.ts';
 import { linesOf, type Stage, StepLines, type WaitingStep } from './step-lines.ts';
 
 const WAIT = new Operation('workflow.wait');
@@ -40,16 +42,23 @@ const LINGER_MS = 20;
 /** How long a step waits if its limits cannot be checked. */
 const UNCHECKED_DELAY_MS = 1000;
 
-export const LIMIT_OPTIONS = { rateLimit: true, concurrencyKey: true, concurrentMax: true } as const;
+export const LIMIT_OPTIONS = { rateLimit: true, amount: true, concurrencyKey: true, concurrentMax: true } as const;
 
 /** Validates the limit options of a step, and applies their defaults. Returns undefined if the step has no limits. */
 export function checkLimits(options: WorkflowLimitOptions): WorkflowLimitOptions | undefined {
-  const { rateLimit, concurrencyKey, concurrentMax } = options;
+  const { amount, concurrencyKey, concurrentMax } = options;
+  if (options.rateLimit !== undefined) checkLimit(options.rateLimit, 'rateLimit');
+  else if (amount !== undefined) throw invalid('amount is the cost of a step in its rateLimit: set that too');
+  const rateLimit = amount !== undefined && checkFrom('amount', amount, 0) === 0 ? undefined : options.rateLimit;
   if (rateLimit === undefined && concurrencyKey === undefined && concurrentMax === undefined) return undefined;
-  if (rateLimit !== undefined) checkLimit(rateLimit, 'rateLimit');
   if (concurrencyKey !== undefined) checkName(concurrencyKey, 'concurrencyKey');
   if (concurrentMax !== undefined) checkSize('concurrentMax', concurrentMax);
-  return { rateLimit, concurrencyKey, concurrentMax: concurrentMax ?? (concurrencyKey === undefined ? undefined : 1) };
+  return {
+    rateLimit,
+    amount,
+    concurrencyKey,
+    concurrentMax: concurrentMax ?? (concurrencyKey === undefined ? undefined : 1),
+  };
 }
 
 /** What a gate needs of its run. */
@@ -67,6 +76,8 @@ interface GatedStep {
 /** The permission to run one attempt of a step. `permit` is its semaphore permit, if it has a concurrency limit. */
 export interface Admission {
   readonly permit: LockHandle<unknown> | undefined;
+  /** Set if the rate limit can never grant the step's `amount`. The attempt must fail with this error. */
+  readonly error?: unknown;
   /** Call this when the attempt has ended. It releases the permit while the run records the outcome. */
   end(): void;
 }
@@ -136,7 +147,7 @@ export class StepGate {
 
   async #check(limits: WorkflowLimitOptions, { call, blockedAtMs }: GatedStep): Promise<Admission | Refusal> {
     const { context, name: workflow } = this.#run.definition;
-    const { rateLimit, concurrencyKey: key, concurrentMax: size } = limits;
+    const { rateLimit, amount, concurrencyKey: key, concurrentMax: size } = limits;
     // `name` becomes part of a lease's name, whose length is limited. The workflow's name and the step's name together
     // could exceed that limit, so they are hashed.
     const name = key === undefined ? `workflow-step/${fingerprintOf([workflow, call.name])}` : `workflow-key/${key}`;
@@ -164,9 +175,15 @@ export class StepGate {
       if (!stages.includes('permit')) return join(lines);
       return clamp(POLL_FRACTION * (this.#nowMs - blockedAtMs!), POLL_MIN_MS, POLL_MAX_MS);
     }
-    const usage = await rateLimit?.tryAcquire().catch(async (error: unknown) => {
-      await permit?.[Symbol.asyncDispose]();
-      throw error;
+    let error: unknown;
+    // The amount is compared with the capacity only here, so that a lower limit does not break the replay of old steps.
+    const usage = await rateLimit?.tryAcquire({ amount }).catch(async (thrown: unknown) => {
+      if (Object(thrown).code !== 'invalid-argument') {
+        await permit?.[Symbol.asyncDispose]();
+        throw thrown;
+      }
+      error = thrown;
+      return undefined;
     });
     if (usage?.taken === false) {
       await permit?.[Symbol.asyncDispose]();
@@ -174,8 +191,10 @@ export class StepGate {
       // `leastMs` is the minimum retry delay. A high rate limit has a tiny `retryAfterMs`. Without a minimum, all the
       // steps that poll the limit would retry each time it allows one more attempt.
       const leastMs = Math.min(POLL_MIN_MS, POLL_FRACTION * rateLimit!.windowMs);
-      return rest.length > 0 ? join(rest) : Math.max(leastMs, usage.retryAfterMs);
+      if (rest.length > 0) return join(rest);
+      return context.state(RateTurns).refused(lines.at(-1)!, step, Math.max(leastMs, usage.retryAfterMs));
     }
+    if (stages.includes('rate')) context.state(RateTurns).admitted(lines.at(-1)!, step);
     const leaving = leaveRate();
     const release = async (): Promise<void> => {
       await Promise.all([leaving, permit?.[Symbol.asyncDispose]()]);
@@ -188,7 +207,7 @@ export class StepGate {
       this.#released = Promise.allSettled([this.#released, releasing]).then(() => {});
       this.#track(releasing);
     };
-    return { permit, end };
+    return { permit, error, end };
   }
 
   #unchecked(error: unknown): Refusal {

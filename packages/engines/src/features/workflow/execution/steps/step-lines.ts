@@ -21,7 +21,7 @@ export type WaitingStep = readonly [workflow: string, jobId: string, callKey: st
  * The time that waking a waiting step is assumed to take. A rate limit's line has one slot for each step that the limit
  * admits in this time. So enough steps are awake, or being woken, to use the whole rate.
  */
-const WAKE_MS = 300;
+export const WAKE_MS = 300;
 /**
  * The delays after which a line checks whether a step whose ticket has a slot still needs that ticket. A step may have
  * to pass several lines (see `linesOf`). `WOKEN_CHECK_MS` is the longest delay in its last line, where a slot wakes the
@@ -38,14 +38,18 @@ const WAITING_CHECK_MS = 10_000;
  *   limit cannot block the steps of another.
  * - `share` lets only a few steps of `key` into the next line, so that keys take turns.
  * - `rate` waits for the rate limit, and is shared by all keys.
+ *
+ * The last two are separate for each power of two in `amount`, because their slots depend on the cost of a step.
  */
-export function linesOf(key: string, { rateLimit, concurrentMax }: WorkflowLimitOptions): Line<Stage>[] {
+export function linesOf(key: string, { rateLimit, amount = 1, concurrentMax }: WorkflowLimitOptions): Line<Stage>[] {
+  const cost = 2 ** Math.floor(Math.log2(amount));
   const lineOf = (stage: Stage, slots: number, checkMs: number): Line<Stage> => {
     const parts = [stage, stage === 'rate' ? '' : key, rateLimit?.name];
+    if (stage !== 'permit' && cost !== 1) parts.push(`${cost}`);
     return { stage, key: fingerprintOf([parts]).slice(0, 24), slots, checkMs };
   };
   if (rateLimit === undefined) return [lineOf('permit', concurrentMax!, WOKEN_CHECK_MS)];
-  const intervalMs = rateLimit.windowMs / rateLimit.capacity;
+  const intervalMs = (cost * rateLimit.windowMs) / rateLimit.capacity;
   const slots = Math.min(999, Math.ceil(WAKE_MS / intervalMs));
   return [
     ...(concurrentMax === undefined ? [] : [lineOf('permit', concurrentMax, WAITING_CHECK_MS)]),

@@ -145,7 +145,8 @@ export class StepAttempt implements HandlerRun {
     if (limits !== undefined && admission === undefined) return;
     if (admission !== undefined) this.#watch(admission);
     try {
-      const ending = await this.#timed().then(
+      const attempted = admission?.error === undefined ? this.#timed() : Promise.reject(admission.error);
+      const ending = await attempted.then(
         (value) => ({ value }),
         (error: unknown) => ({ error }),
       );
