@@ -162,6 +162,7 @@ export type { WorkflowRedriveAllOptions } from './features/workflow/finding/bulk
 export type {
   WorkflowCountOptions,
   WorkflowFindOptions,
+  WorkflowListFilter,
   WorkflowRunFilter,
   WorkflowRunPage,
 } from './features/workflow/finding/filter.ts';
@@ -369,6 +370,7 @@ export type { WhenUsedOptions } from './runtime/identity.ts';
 export type { BackendOptions, CoordinatorOptions } from './runtime/options.ts';
 export type { StopOptions } from './runtime/stop-signal.ts';
 export type { OperationCall, OperationDetails, OperationKind } from './runtime/tracing/operation.ts';
+export type { PointInTime } from './runtime/validation/times.ts';
 export { type Codec, EncodedValue } from './runtime/values/codec.ts';
 export type { StoredValue } from './runtime/values/stored.ts';
 export type { Logger, Warning, WarningCode, WarningOptions } from './runtime/warnings.ts';

@@ -86,6 +86,7 @@ export {
   knownOptions,
   type Names,
 } from './runtime/validation/arguments.ts';
+export { checkDelay, checkTimeOrMs } from './runtime/validation/times.ts';
 export { CodecUse } from './runtime/values/codec-use.ts';
 export { deserialise, envelopeIn, envelopeText, isEnvelope, serialise } from './runtime/values/format.ts';
 export { BATCH_MAX_BYTES, byteLength } from './runtime/values/size.ts';

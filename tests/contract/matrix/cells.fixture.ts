@@ -87,10 +87,15 @@ export const ENDS: Row = {
   outcomes: 'What it cannot release expires, so it has the same effect either way.',
 };
 
+const FORM_FIELDS = ['state', 'since', 'until', 'finishedSince', 'finishedUntil'].map((name) => [
+  name,
+  'A filter form sends it empty, and the listing then shows more.',
+]);
+
 /** A method that reads, and changes nothing. */
 export const READS: Row = {
   ...LOCAL,
-  arguments: { selects: true },
+  arguments: { selects: true, mayBeUndefined: Object.fromEntries(FORM_FIELDS) },
   callbacks: 'It changes nothing, so a failing codec cannot lead to a verdict on the data.',
 };
 

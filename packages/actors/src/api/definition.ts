@@ -1,3 +1,4 @@
+import type { PointInTime } from '@quorate/engines';
 import { checkAbove, checkFunction, checkKnown, invalid, shown } from '@quorate/engines/internal';
 import { NAME } from '../runtime/keys.ts';
 
@@ -15,7 +16,7 @@ export interface ActorCallOptions {
 }
 
 /** When an alarm fires: after a delay in milliseconds, or at a time on the backend's clock. */
-export type AlarmTime = { readonly delayMs: number } | { readonly runAt: Date | number };
+export type AlarmTime = { readonly delayMs: number } | { readonly runAt: PointInTime | number };
 
 /** The second argument of {@link ActorSelf.alarm}. */
 export type AlarmOptions = AlarmTime & {

@@ -4,8 +4,18 @@
  * rollback, and a timer that outlives the handler cannot change anything.
  */
 
+import type { PointInTime } from '@quorate/engines';
 import { EngineError } from '@quorate/engines';
-import { boundary, checkCalls, checkFrom, checkName, clampDuration, invalid, shown } from '@quorate/engines/internal';
+import {
+  boundary,
+  checkCalls,
+  checkDelay,
+  checkName,
+  checkTimeOrMs,
+  clampDuration,
+  invalid,
+  shown,
+} from '@quorate/engines/internal';
 import type { CallChain } from '@quorate/patterns/actors';
 import type { Instant } from '@quorate/patterns/base';
 import { ANY, throws } from '@quorate/patterns/base';
@@ -238,14 +248,16 @@ function fits(list: readonly Pick<Alarm, 'args' | 'context'>[], args: string, by
 const ALARM = { delayMs: true, runAt: true, id: true, argument: true } as const;
 
 function dueTimeOf(time: AlarmOptions, now: number): number {
-  const given = time as { readonly delayMs?: number; readonly runAt?: Date | number; id?: string; argument?: unknown };
+  const given = time as {
+    readonly delayMs?: number;
+    readonly runAt?: PointInTime | number;
+    id?: string;
+    argument?: unknown;
+  };
   const { delayMs, runAt } = given ?? {};
   if ((delayMs === undefined) === (runAt === undefined)) throw invalid('alarm: set either delayMs or runAt');
-  if (typeof runAt === 'string') throw invalid(`runAt must be a Date or milliseconds since 1970, not ${shown(runAt)}`);
   const waitMs =
-    runAt === undefined
-      ? checkFrom('delayMs', delayMs!, 0)
-      : checkFrom('runAt', runAt instanceof Date ? runAt.getTime() : runAt, 0) - now;
+    runAt === undefined ? checkDelay('delayMs', delayMs!) : Math.max(0, checkTimeOrMs('runAt', runAt)) - now;
   return now + Math.ceil(clampDuration(waitMs));
 }
 

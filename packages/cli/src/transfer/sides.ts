@@ -6,6 +6,7 @@ import { Credentials } from '@quorate/env/node';
 import { type LoginFlags, loginOf, passwordIn, warnOfCommandLine } from 'quorate/internal/client/login';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import type { ClientTlsFlags } from 'quorate/internal/config/tls-settings';
+import { refuseGarbledVariables } from 'quorate/internal/config/variables';
 import { tlsOf } from '../commands/support/tls-flags.ts';
 import { TransferError } from './transfer-error.ts';
 
@@ -31,6 +32,7 @@ function etcdLoginOf({ etcdUser: user, etcdPasswordFile: file }: EtcdFlags): Etc
   if (user === undefined) return undefined;
   const [username = '', ...rest] = user.split(':');
   if (file !== undefined) return { username, password: passwordIn(file) };
+  refuseGarbledVariables(process.env, ['ETCDCTL_PASSWORD']);
   const password = rest.length > 0 ? rest.join(':') : process.env['ETCDCTL_PASSWORD'];
   if (rest.length > 0) warnOfCommandLine(user, 'ETCDCTL_USER', 'ETCDCTL_PASSWORD');
   if (password !== undefined) return { username, password };

@@ -1,5 +1,3 @@
-/** What the filters of jobs and runs share. */
-import type { QueueListFilter } from '@quorate/engines';
 import { InputError } from '../section.ts';
 import type { Fact, Field, Params } from '../views.ts';
 import { timeIn } from './inputs.ts';
@@ -30,7 +28,7 @@ export function timeRangeIn(params: Params, start: string, end: string): [Date |
   return [since, until];
 }
 
-export function finishFilterIn(params: Params): Pick<QueueListFilter, 'finishedSince' | 'finishedUntil'> {
+export function finishFilterIn(params: Params): { readonly finishedSince?: Date; readonly finishedUntil?: Date } {
   const [finishedSince, finishedUntil] = timeRangeIn(params, 'finishedSince', 'finishedUntil');
   return { ...(finishedSince && { finishedSince }), ...(finishedUntil && { finishedUntil }) };
 }

@@ -79,6 +79,7 @@ export async function openBackend<Tx = unknown>(
 ): Promise<Coordinator<Tx>> {
   const text = url instanceof URL ? url.href : url;
   if (typeof text !== 'string') throw invalid(`openBackend() needs a URL such as 'sqlite:app.db', not ${shown(url)}`);
+  if (text.includes('\ufffd')) throw invalid('the URL is not valid UTF-8: save the file that it comes from as UTF-8');
   const { command, ...given } = options;
   checkKnown('openBackend', given, OPTIONS);
   checkCoordinatorOptions(options);

@@ -42,9 +42,13 @@ export const storedFingerprint = (values: Values, key: string | undefined, value
 export const unsealFingerprint = (values: Values, stored: string): string =>
   isEnvelope(stored) ? (values.decode(stored) as string) : stored;
 
+/** The advice for a repeat with other content. Most are redelivered webhooks, whose attempt number or time differs. */
+export const remedyFor = (identity: string): string =>
+  `pass whenUsed: 'ignore' if repeats may differ, or use a new ${identity} for new work`;
+
 /** @param subject For example `job invoice-7 of queue payments was added`. */
 export const otherContent = (subject: string, identity: string = 'id'): EngineError =>
-  new EngineError('mismatch', `${subject} with other content: use a new ${identity} for new work`);
+  new EngineError('mismatch', `${subject} with other content: ${remedyFor(identity)}`);
 
 /** A job or an event. */
 export interface Fingerprinted extends WhenUsedOptions {

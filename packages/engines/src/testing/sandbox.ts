@@ -9,6 +9,7 @@ import { EngineError, invalid, shown } from '../runtime/errors/engine-error.ts';
 import { COORDINATOR_OPTIONS, type CoordinatorOptions } from '../runtime/options.ts';
 import { processEnv } from '../runtime/process/process-env.ts';
 import { boundary, checked, checkFrom, checkKnown, type Names } from '../runtime/validation/arguments.ts';
+import { checkTimeOrMs, type PointInTime } from '../runtime/validation/times.ts';
 import { type InstanceParts, SandboxInstance } from './instance.ts';
 import { LocalNetwork } from './local-network.ts';
 import type { SandboxDatabase } from './sql/commit-log.ts';
@@ -18,7 +19,7 @@ import { Timeline } from './timeline.ts';
 /** Options of {@link sandbox}. */
 export interface SandboxOptions {
   /** The time at which the clock starts. Default: the current time. */
-  readonly now?: Date | number | undefined;
+  readonly now?: PointInTime | number | undefined;
   /**
    * Runs every at-least-once handler again after it has succeeded, as a crash can, and replays each workflow from the
    * start after every record. Default false.
@@ -157,7 +158,7 @@ function partsOf(options: AllOptions): InstanceParts {
   if (typeof repeat !== 'boolean') throw invalid(`repeat must be true or false, not ${shown(repeat)}`);
   checkFrom('ioMaxMs', ioMaxMs, 0);
   const db = options.sql === undefined ? undefined : checkDatabase(options.sql);
-  const timeline = new Timeline(checkFrom('now', now instanceof Date ? now.getTime() : now, 0));
+  const timeline = new Timeline(checkFrom('now', checkTimeOrMs('now', now), 0));
   const env = { clock: timeline.clock, timers: timeline, tasks: timeline, random: processEnv().random };
   const backend = new MemoryBackend(env);
   const sql = db && new SandboxSql(db, env, backend, timeline, ioMaxMs);

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { checkDecoded, decodeText } from '@quorate/env/node';
 import { SettingsError } from '../config/settings-error.ts';
+import { CLIENT_VARIABLES, refuseGarbledVariables } from '../config/variables.ts';
 
 export interface LoginFlags {
   readonly user?: string | undefined;
@@ -32,6 +33,7 @@ export function loginOf({ user, passwordFile }: LoginFlags, environment: Environ
 
 /** Like `loginOf`, but reads only environment variables. */
 export function loginFrom(environment: Environment): Login | undefined {
+  refuseGarbledVariables(environment, CLIENT_VARIABLES);
   const { QUORATE_USER: user, QUORATE_PASSWORD_FILE: passwordFile } = environment;
   return loginOf({ user, passwordFile }, environment);
 }

@@ -22,8 +22,16 @@ export const DATA_KEY_VARIABLES: readonly string[] = ['QUORATE_DATA_KEY', 'QUORA
 /** Whether a variable might be meant for Quorate. */
 const mayBeOurs = (name: string): boolean => /^\W*q/i.test(name);
 
-/** Throws a `SettingsError` that names every variable that nearly matches one in `known`. */
+/** Throws a `SettingsError` if one of these variables had bytes that are not UTF-8, which Node.js has replaced. */
+export function refuseGarbledVariables(environment: Environment, names: readonly string[]): void {
+  const garbled = names.find((name) => environment[name]?.includes('\ufffd'));
+  if (garbled !== undefined)
+    throw new SettingsError(`the variable ${garbled} is not valid UTF-8: save the environment file as UTF-8`);
+}
+
+/** Throws a `SettingsError` that names every variable that nearly matches one in `known`, or one that is garbled. */
 export function refuseMisspeltVariables(environment: Environment, known: readonly string[]): void {
+  refuseGarbledVariables(environment, known);
   const objections = Object.keys(environment).flatMap((name) => {
     const value = environment[name];
     if (!mayBeOurs(name) || known.includes(name) || value === undefined || isFromKubernetes(name, value)) return [];

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { Command } from 'commander';
 import { settingTable } from 'quorate/internal/config/setting-table';
 import { SettingsError } from 'quorate/internal/config/settings-error';
+import { refuseGarbledVariables } from 'quorate/internal/config/variables';
 import { type StartNodeSettings, startServer } from 'quorate/internal/node/start-node';
 import { version } from 'quorate/internal/version';
 import { variableName } from '../../config/load-settings.ts';
@@ -37,6 +38,10 @@ export function etcdCommand(): Command {
           return;
         }
         process.exitCode = await runNode(() => {
+          refuseGarbledVariables(
+            process.env,
+            Object.keys(process.env).filter((name) => name.startsWith('ETCD_')),
+          );
           const given = new ParsedFlags(words, process.env);
           for (const note of given.notes) process.stderr.write(`quorate etcd: ${note}\n`);
           const { settings, listeners } = translate(given);

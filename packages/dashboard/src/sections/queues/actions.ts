@@ -10,6 +10,7 @@ import {
 import { ALL_FORMS, conflict, notFound, required, type SectionAction, type Shared } from '../../section.ts';
 import type { Params } from '../../views.ts';
 import { type Batch, type Item, type ItemChange, type Items, itemAction } from '../bulk.ts';
+import { finishFilterIn } from '../filters.ts';
 import { oneOf } from '../inputs.ts';
 import { counted, time } from '../values.ts';
 import { deleteQueue, previewDeletion } from './deletion.ts';
@@ -54,7 +55,7 @@ const JOBS: Items<Job> = {
     const state = oneOf(params, 'state', STATE_NAMES);
     const { listed, test = () => true, readsPayload } = jobFilterIn(state, params);
     // Without an end, a job that is redriven and fails again would extend the list forever.
-    const finishedUntil = new Date(Math.min(asOfMs + 1, listed.finishedUntil?.getTime() ?? Infinity));
+    const finishedUntil = new Date(Math.min(asOfMs + 1, finishFilterIn(params).finishedUntil?.getTime() ?? Infinity));
     const options = {
       ...listed,
       ...(isFinished(state) && { finishedUntil, reverse: isOldestFirst && listed.key === undefined }),

@@ -20,7 +20,7 @@ export const FILTERS: readonly Field[] = [
 ];
 
 /** Returns the conditions that `find()` applies, which are all but the search. */
-export function filterIn(params: Params): Omit<WorkflowRunFilter, 'state'> {
+export function filterIn(params: Params): Omit<WorkflowRunFilter, 'state' | 'until'> & { readonly until?: Date } {
   const optional = (name: string): string | undefined => (params[name] ? nameIn(params, name) : undefined);
   const [since, until] = timeRangeIn(params, 'since', 'until');
   return definedOnly({

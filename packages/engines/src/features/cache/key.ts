@@ -3,6 +3,8 @@ import { checkName } from '../../runtime/validation/arguments.ts';
 
 /** Converts numbers, URLs and arrays to text. Refuses other objects, because different ones would get the same text. */
 export function textOfKey(cache: string, key: unknown): string {
+  if (key === null || isMissing(key))
+    throw invalid(`the key of cache ${cache} must be a string, not ${shown(key)}: every caller would share that entry`);
   const text = Array.isArray(key) ? JSON.stringify(partsOf(key)) : `${key}`;
   const isAmbiguous = key instanceof Date || (typeof key === 'object' && /\[object \w+\]/.test(text));
   if (isAmbiguous) throw invalid(`the key must be a string, not ${shown(key)}: convert it with JSON.stringify()`);
@@ -12,6 +14,9 @@ export function textOfKey(cache: string, key: unknown): string {
   checkName(`${cache}/${text}`, 'the cache name and key together');
   return text;
 }
+
+const isMissing = (key: unknown): boolean =>
+  Array.isArray(key) ? key.some(isMissing) : key === undefined || Number.isNaN(key);
 
 const partsOf = (key: unknown): unknown =>
   Array.isArray(key) ? key.map(partsOf) : key instanceof Date ? key : `${key}`;

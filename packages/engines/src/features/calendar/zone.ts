@@ -8,18 +8,30 @@ import type { Warnings } from '../../runtime/warnings.ts';
 
 const DAY_MS = 86_400_000;
 /** Abbreviations are misleading: `BST` means Bangladesh, `AST` means Alaska, and `EST` has no daylight saving. */
-const AMBIGUOUS = /^(?!UTC|UCT|GMT|[CEMW]ET)[a-z]{2}T$/i;
+const AMBIGUOUS = /^(?!UTC|UCT|GMT|[CEMW]ET|[HJ]ST)[a-z]{2}T$/i;
 
+/** Accepts an ambiguous abbreviation with a warning, because a stored schedule must keep running. */
 export function checkZone(timeZone: string, warnings: Warnings | undefined): void {
+  const objection = objectionTo(timeZone);
+  if (objection !== undefined) warnings?.emit('QUORATE_JOB', objection);
+}
+
+/** Refuses an ambiguous abbreviation in a schedule that the application declares now. */
+export function checkNewZone(timeZone: string | undefined): void {
+  const objection = AMBIGUOUS.test(`${timeZone}`) ? objectionTo(timeZone!) : undefined;
+  if (objection !== undefined) throw invalid(objection);
+}
+
+/** Throws for an unknown zone. */
+function objectionTo(timeZone: string): string | undefined {
   let resolved: string;
   try {
     resolved = new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone;
   } catch {
     throw invalid(`timeZone must be an IANA name such as 'Europe/Berlin', not ${shown(timeZone)}`);
   }
-  if (!AMBIGUOUS.test(timeZone)) return;
-  const message = `timeZone ${timeZone} is interpreted as ${resolved}: use the name of a region, such as 'Europe/London'`;
-  warnings?.emit('QUORATE_JOB', message);
+  if (!AMBIGUOUS.test(timeZone)) return undefined;
+  return `timeZone ${timeZone} is ambiguous, and is interpreted as ${resolved}: use the name of a region, such as 'Europe/London'`;
 }
 
 export class Zone {

@@ -5,6 +5,7 @@ import { outsideAll } from '../../runtime/process/lock-scopes.ts';
 import { ProcessDirectory } from '../../runtime/process-directory.ts';
 import { checkFunction, checkName } from '../../runtime/validation/arguments.ts';
 import { calendarOf } from '../calendar/calendar.ts';
+import { checkNewZone } from '../calendar/zone.ts';
 import { historyOf, type JobRun } from './history.ts';
 import { type ControlledJob, requestExtraRun, setPaused } from './job-control.ts';
 import { JobDefinition } from './job-definition.ts';
@@ -51,6 +52,7 @@ export class Job<Tx = never> implements AsyncDisposable {
     const options = checkJobOptions(given);
     checkFunction('work', work);
     checkName(name);
+    checkNewZone(options.timeZone);
     const calendar = await calendarOf(options, context.warnings);
     const job = new JobDefinition(context, name, calendar, options, work);
     context.declarations.start(

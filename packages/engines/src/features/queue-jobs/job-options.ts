@@ -2,13 +2,14 @@
 
 import type { WhenUsedOptions } from '../../runtime/identity.ts';
 import type { Names } from '../../runtime/validation/arguments.ts';
+import type { PointInTime } from '../../runtime/validation/times.ts';
 
 /** When a job may start. Set one of the two. */
 export interface QueueDelay {
-  /** The job does not start until this many milliseconds have passed. */
+  /** The job does not start until this many milliseconds have passed. A negative number counts as 0. */
   readonly delayMs?: number | undefined;
   /** The job does not start before this time, on the server's clock. */
-  readonly runAt?: Date | undefined;
+  readonly runAt?: PointInTime | undefined;
 }
 
 /** The options of one job. */

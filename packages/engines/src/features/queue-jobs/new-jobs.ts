@@ -14,6 +14,7 @@ import {
   checkName,
   clampDuration,
 } from '../../runtime/validation/arguments.ts';
+import { checkDelay, checkTime, type PointInTime } from '../../runtime/validation/times.ts';
 import type { Values } from '../../runtime/values/values.ts';
 import { debounceKeyOf, storedDedupeKeyOf } from './debounce-keys.ts';
 import { newJobId, storedIdOf } from './job-ids.ts';
@@ -118,7 +119,8 @@ export function newJob(
   const { id, key, keyConcurrentMax, attemptsMax, runMaxMs } = options;
   const { debounce, waitMaxMs } = debounceOf(options);
   let { dedupeKey } = options;
-  if (keyConcurrentMax !== undefined && key === undefined) throw invalid('keyConcurrentMax needs a key');
+  if (keyConcurrentMax !== undefined && key === undefined)
+    throw invalid("keyConcurrentMax needs a key: to limit the whole queue, set the worker's queueConcurrentMax");
   if (debounce && dedupeKey === undefined) throw invalid('debounce needs a dedupeKey');
   if (debounce && (keyConcurrentMax ?? 1) > 1)
     throw invalid('debounce handles the latest payload last, which needs an ordered key: remove keyConcurrentMax');
@@ -127,7 +129,10 @@ export function newJob(
   if (key !== undefined && checkName(key, 'key').startsWith(DEBOUNCE_KEY_PREFIX))
     throw invalid(`key must not start with ${DEBOUNCE_KEY_PREFIX}, which is reserved`);
   if (debounce) dedupeKey = storedDedupeKeyOf(checkName(dedupeKey!, 'dedupeKey'), key);
-  if (id !== undefined && dedupeKey !== undefined) throw invalid('set either id or dedupeKey, not both');
+  if (id !== undefined && dedupeKey !== undefined)
+    throw invalid(
+      'set either id or dedupeKey, not both: id ignores any repeat, and dedupeKey merges only waiting jobs',
+    );
   if (id !== undefined && checkName(id, 'id') === '') throw invalid('id must not be empty');
   if (attemptsMax !== undefined) checkInteger('attemptsMax', attemptsMax, 1);
   if (runMaxMs !== undefined) checkAbove('runMaxMs', runMaxMs, 0);
@@ -143,10 +148,7 @@ export function newJob(
     id: id === undefined ? newJobId(env) : storedIdOf(queue, id),
     ...(id !== undefined && { isNamed: true, replacesCancelled: true }),
     data,
-    options:
-      (attemptsMax ?? runMaxMs ?? id ?? dedupeKey ?? context ?? trace) === undefined
-        ? undefined
-        : JSON.stringify(stored),
+    options: textOf(stored),
     priority: checkPriority(options.priority ?? 0),
     ...dueOf(options),
     key: key ?? (debounce ? debounceKeyOf(dedupeKey!) : undefined),
@@ -155,6 +157,12 @@ export function newJob(
     replaces: debounce,
     ...(waitMaxMs !== undefined && { waitMaxMs, delayMs: Math.min(dueOf(options).delayMs, waitMaxMs) }),
   };
+}
+
+/** Most jobs have no such option, and then store none. */
+function textOf(options: StoredOptions): string | undefined {
+  for (const name in options) if (options[name as keyof StoredOptions] !== undefined) return JSON.stringify(options);
+  return undefined;
 }
 
 const [PLAIN, DEBOUNCED] = [{ debounce: false }, { debounce: true }];
@@ -181,7 +189,7 @@ export function dueOf({
 }: Pick<QueueJobOptions, 'delayMs' | 'runAt'>): Pick<NewQueueJob, 'delayMs' | 'runAtMs'> {
   if (runAt !== undefined && delayMs !== undefined) throw invalid('set either delayMs or runAt, not both');
   return {
-    delayMs: clampDuration(checkFrom('delayMs', delayMs ?? 0, 0)),
+    delayMs: checkDelay('delayMs', delayMs ?? 0),
     runAtMs: runAt === undefined ? undefined : timeOf(runAt),
   };
 }
@@ -192,9 +200,9 @@ export function withTraceContext(jobs: readonly NewQueueJob[], trace: TraceConte
   return jobs.map((job) => ({ ...job, options: JSON.stringify({ trace, ...optionsIn(job.options) }) }));
 }
 
-function timeOf(runAt: Date): number {
-  const ms = typeof runAt?.getTime === 'function' ? runAt.getTime() : Number.NaN;
-  if (!(ms <= RUN_AT_MAX_MS)) throw invalid(`runAt must be a valid Date before the year 10000, not ${shown(runAt)}`);
+function timeOf(runAt: PointInTime): number {
+  const ms = checkTime('runAt', runAt);
+  if (ms > RUN_AT_MAX_MS) throw invalid(`runAt must be before the year 10000, not ${shown(runAt)}`);
   return Math.max(0, ms);
 }
 

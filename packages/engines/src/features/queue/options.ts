@@ -17,6 +17,7 @@ import {
   checkKnown,
   clampDuration,
 } from '../../runtime/validation/arguments.ts';
+import type { PointInTime } from '../../runtime/validation/times.ts';
 import type { QueueDelay, QueueJobOptions } from '../queue-jobs/job-options.ts';
 import type { QueueSchema } from '../queue-jobs/schema.ts';
 
@@ -235,9 +236,9 @@ export interface QueueListFilter {
    */
   readonly errorGroup?: string;
   /** Only the jobs that have finished at this time or later. The state must be `completed`, `dead` or `cancelled`. */
-  readonly finishedSince?: Date;
+  readonly finishedSince?: PointInTime | undefined;
   /** Only the jobs that have finished before this time. */
-  readonly finishedUntil?: Date;
+  readonly finishedUntil?: PointInTime | undefined;
   /** Lists finished jobs earliest first. It cannot be combined with `key` or `dedupeKey`. */
   readonly reverse?: boolean | undefined;
 }

@@ -12,10 +12,6 @@ import { Queue } from './queue.ts';
 const BULK = { onProgress: true, signal: true } as const;
 const DELAY = { delayMs: true, runAt: true } as const;
 export const PAGE_OPTIONS = { limit: true, cursor: true, valueMaxBytes: true } as const;
-export const FINISH_FILTER: Readonly<Record<'finishedSince' | 'finishedUntil', typeof FILTER>> = {
-  finishedSince: FILTER,
-  finishedUntil: FILTER,
-};
 export const RESULT_OPTIONS = { waitMaxMs: true, signal: true } as const;
 const WORK = {
   concurrentMax: true,
@@ -64,7 +60,8 @@ export const QUEUE: ExposedClass = exposedClass<Queue>(
     counts: rejects({ limit: true, errorGroup: FILTER }),
     list: rejects(ANY, {
       ...PAGE_OPTIONS,
-      ...FINISH_FILTER,
+      finishedSince: true,
+      finishedUntil: true,
       key: FILTER,
       dedupeKey: FILTER,
       errorGroup: FILTER,

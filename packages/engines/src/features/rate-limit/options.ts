@@ -1,6 +1,7 @@
 /**
  * Options of `shared.limit()`. Set either `perSecond` for a token bucket, or `max` and `windowMs` for a sliding window.
- * A coordinator refuses other numbers under a name that it already uses. Other coordinators count them separately.
+ * A coordinator refuses other numbers under a name that it already uses. If a deployment changes only `max`
+ * of a window longer than a minute, the earlier calls still count. Any other change starts a new count.
  */
 export interface RateLimiterOptions {
   /** The sustained rate per second. */
@@ -41,7 +42,7 @@ export interface RateLimitKeyOptions {
 
 /** Options of {@link RateLimiter.tryAcquire}. */
 export interface ConsumeOptions extends RateLimitKeyOptions {
-  /** The cost of the call, such as a number of tokens or bytes. Default 1. */
+  /** The cost of the call, such as a number of tokens or bytes. A cost of 0 is always allowed. Default 1. */
   readonly amount?: number | undefined;
 }
 

@@ -1,6 +1,6 @@
 import type { Backend, Quota, RateLimitStore, TokenBucket } from '../../ports/backend.ts';
 import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
-import { checkAbove, clampDuration } from '../../runtime/validation/arguments.ts';
+import { checkAbove, checkFrom, clampDuration } from '../../runtime/validation/arguments.ts';
 import type { RateLimiterOptions } from './options.ts';
 
 /** An exact sliding window stores the time of each call, so larger quotas are counted in buckets. */
@@ -12,7 +12,7 @@ const QUOTA_MAX = 1e14;
 export class Policy {
   readonly store: RateLimitStore;
   readonly rule: TokenBucket | Quota;
-  /** The QUOTA_MAX amount that is available at once. */
+  /** The largest amount that is available at once. */
   readonly capacity: number;
   /** Undefined for a sliding window. */
   readonly perSecond: number | undefined;
@@ -34,10 +34,12 @@ export class Policy {
   }
 
   checkAmount(amount: number): number {
-    if (checkAbove('amount', amount, 0) > this.capacity)
-      throw invalid(`amount must be at most ${this.capacity}, the capacity of the limit, not ${amount}`);
+    if (checkFrom('amount', amount, 0) > this.capacity)
+      throw invalid(
+        `amount must be at most ${this.capacity}, the capacity of the limit, not ${amount}: split the work, or raise the limit`,
+      );
     if (this.perSecond === undefined && !Number.isInteger(amount))
-      throw invalid(`amount must be an integer for a limit with max, not ${amount}`);
+      throw invalid(`amount must be an integer for a limit with max, not ${amount}: round it up`);
     return amount;
   }
 }

@@ -21,7 +21,7 @@ import type { WaitQueue } from './wait-queue.ts';
 import { WaitQueues } from './wait-queues.ts';
 import type { Decision, Demand } from './waiters.ts';
 
-/** The result of a call that passes uncounted during an outage. */
+/** The result of a call that passes uncounted, as during an outage. */
 const UNCOUNTED: Decision = { waitMs: 0 };
 /** The result of a fail-open call that local overload kept from being counted. */
 const OVERLOADED: Decision = { waitMs: 1000 };
@@ -189,13 +189,23 @@ export class RateLimiter {
 
   /** Queues a call, and applies `onFailure` to its result. */
   #enqueue(key: ConsumeOptions['key'], demand: Demand): Promise<Decision> {
-    const decision = this.#queueOf(key).enter(demand);
+    const decision = demand.amount === 0 ? this.#free(key, demand) : this.#queueOf(key).enter(demand);
     if (!this.#failsOpen) return decision;
     return decision.catch((error: unknown) => {
       // The reason of the caller's signal may itself be a transient error.
       if (error === demand.signal?.reason || !isTransient(error)) throw error;
       return isOverload(error) ? OVERLOADED : UNCOUNTED;
     });
+  }
+
+  /** A call that costs nothing is always allowed, and overtakes any waiters. */
+  async #free(key: ConsumeOptions['key'], { needsUsage }: Demand): Promise<Decision> {
+    const counter = this.#counterOf(key);
+    if (!needsUsage) return UNCOUNTED;
+    return counter.remaining(this.#timeoutMs).then(
+      (remaining) => ({ waitMs: 0, remaining }),
+      () => UNCOUNTED,
+    );
   }
 
   #counterOf(key: ConsumeOptions['key']): Counter {

@@ -13,6 +13,7 @@ import {
 } from '../../runtime/validation/arguments.ts';
 import { refuseReserved } from '../../runtime/validation/reserved-names.ts';
 import { checkMissed } from '../calendar/missed.ts';
+import { checkNewZone } from '../calendar/zone.ts';
 import { storedIdOf } from '../queue-jobs/job-ids.ts';
 import { JOB_OPTIONS, jobOptionsFor } from '../queue-jobs/job-options.ts';
 import { newJob } from '../queue-jobs/new-jobs.ts';
@@ -247,7 +248,7 @@ export class Schedules<I = unknown, Tx = never> {
     const jobOptions = jobOptionsFor('schedule', definition ?? {});
     if ((cron === undefined) === (everyMs === undefined)) throw invalid('a schedule needs either cron or everyMs');
     if (cron !== undefined) checkName(cron, 'cron');
-    if (timeZone !== undefined) checkName(timeZone, 'timeZone');
+    if (timeZone !== undefined) checkNewZone(checkName(timeZone, 'timeZone'));
     if (everyMs !== undefined && checkFrom('everyMs', everyMs, 1) > EVERY_MAX_MS)
       throw invalid(`everyMs must be at most ${EVERY_MAX_MS}, not ${everyMs}`);
     if (overlap !== 'skip' && overlap !== 'allow')

@@ -1,9 +1,10 @@
 /** Implements `stats()`. */
-import { FILTER, type Names } from '@quorate/patterns/base';
+import type { Names } from '@quorate/patterns/base';
 import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { checkAbove, checkName } from '../../runtime/validation/arguments.ts';
+import { checkTime, type PointInTime } from '../../runtime/validation/times.ts';
 import { ENCODED_TEXT } from '../../runtime/values/codec.ts';
 import { type ExampleSource, findExamples } from './examples.ts';
 import { type Period, readSeries } from './reading.ts';
@@ -20,19 +21,15 @@ import type {
   StatsPoint,
 } from './types.ts';
 
-export const STATS_OPTIONS: Names<StatsOptions> = { since: FILTER, until: FILTER, intervalMs: true };
+export const STATS_OPTIONS: Names<StatsOptions> = { since: true, until: true, intervalMs: true };
 
 const KINDS: readonly StatsKind[] = ['queue', 'stream', 'workflow'];
 const HOUR_MS = 3_600_000;
 const ERRORS_MAX = 50;
 const ENCODED_ERRORS = 'encoded';
 
-function timeOf(what: string, date: Date | undefined): number | undefined {
-  if (date === undefined) return undefined;
-  const ms = typeof date?.getTime === 'function' ? date.getTime() : Number.NaN;
-  if (Number.isNaN(ms)) throw invalid(`${what} must be a valid Date, not ${shown(date)}`);
-  return ms;
-}
+const timeOf = (what: string, time: PointInTime | undefined): number | undefined =>
+  time === undefined ? undefined : checkTime(what, time);
 
 export async function periodOf({ serverClock }: Context<unknown>, options: StatsOptions): Promise<Period> {
   const { intervalMs } = options;

@@ -1,4 +1,5 @@
 /** The results of `stats()` on a queue, a workflow or a stream, and of `shared.admin.stats()`. */
+import type { PointInTime } from '../../runtime/validation/times.ts';
 
 /** What has statistics. */
 export type StatsKind = 'queue' | 'workflow' | 'stream';
@@ -9,9 +10,9 @@ export type StatsKind = 'queue' | 'workflow' | 'stream';
  */
 export interface StatsOptions {
   /** The start of the period. Default: an hour before `until`. */
-  readonly since?: Date | undefined;
+  readonly since?: PointInTime | undefined;
   /** The end of the period, exclusive. Default: now. */
-  readonly until?: Date | undefined;
+  readonly until?: PointInTime | undefined;
   /**
    * The time that one point covers. It must be a multiple of a minute, or of an hour if `since` is over two days ago.
    * By default it is the shortest possible.

@@ -4,7 +4,7 @@ import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
 import { randomId } from '../../runtime/random-id.ts';
 import type { Values } from '../../runtime/values/values.ts';
 import { deadLetterOf } from './events.ts';
-import type { OwnedStart, StreamBlockOptions, StreamStart } from './options.ts';
+import type { CheckedStart, OwnedStart, StreamBlockOptions } from './options.ts';
 import { Handles } from './storage/handle.ts';
 import { type Log, trimmedError } from './storage/log.ts';
 import {
@@ -45,7 +45,11 @@ export interface StreamSeekPlan extends StreamSeekResult {
  * Creates the group unless it exists, and returns it. Without `from`, a new group starts at the oldest event that the
  * stream still has.
  */
-export async function join<Tx>(log: Log<Tx>, name: string, from: StreamStart | OwnedStart | undefined): Promise<Group> {
+export async function join<Tx>(
+  log: Log<Tx>,
+  name: string,
+  from: CheckedStart | OwnedStart | undefined,
+): Promise<Group> {
   if (typeof from === 'object' && 'owner' in from) return joinAsOwner(log, name, from);
   const user = { hasConsumers: true } as const;
   const make = async (snapshot: Snapshot): Promise<Group> => ({
@@ -80,7 +84,7 @@ function inUse<Tx>(log: Log<Tx>, { name, owner }: Group, newcomer: string): Engi
   return invalid(`the group ${name} of stream ${log.name} belongs to ${user}: pass another group to ${newcomer}`);
 }
 
-async function newGroup<Tx>(log: Log<Tx>, snapshot: Snapshot, name: string, from?: StreamStart): Promise<Group> {
+async function newGroup<Tx>(log: Log<Tx>, snapshot: Snapshot, name: string, from?: CheckedStart): Promise<Group> {
   if (from !== undefined) checkNotTrimmed(log.name, snapshot.header.value, from);
   return (await placed(log, snapshot, name, from ?? 'earliest')).group;
 }
@@ -150,7 +154,7 @@ function distanceTo(snapshot: Snapshot, { name, start }: Group): Pick<StreamSeek
   return distance;
 }
 
-export async function seekPlan<Tx>(log: Log<Tx>, name: string, to: StreamStart): Promise<StreamSeekPlan> {
+export async function seekPlan<Tx>(log: Log<Tx>, name: string, to: CheckedStart): Promise<StreamSeekPlan> {
   await log.inspect();
   const snapshot = await log.load([cursorsOf(name)]);
   checkNotTrimmed(log.name, snapshot.header.value, to);
@@ -161,7 +165,7 @@ export async function seekPlan<Tx>(log: Log<Tx>, name: string, to: StreamStart):
 export async function seek<Tx>(
   log: Log<Tx>,
   name: string,
-  to: StreamStart,
+  to: CheckedStart,
   skipUnhandled: boolean,
 ): Promise<StreamSeekResult> {
   await log.load();
@@ -195,7 +199,7 @@ export async function seek<Tx>(
  * Throws if `to` is `earliest` or a time, and retention has deleted events from there on. An application that rebuilds
  * its state from only the remaining events would silently get a wrong result.
  */
-function checkNotTrimmed(stream: string, { trimmed, trimmedMs = -Infinity }: Header, to: StreamStart): void {
+function checkNotTrimmed(stream: string, { trimmed, trimmedMs = -Infinity }: Header, to: CheckedStart): void {
   const missesEvents = to === 'earliest' ? trimmed > 0 : typeof to === 'object' && to.getTime() <= trimmedMs;
   if (!missesEvents) return;
   const message = `retention has deleted the events of stream ${stream} up to position ${trimmed}: to replay only those that are left, start at position ${trimmed + 1}`;
@@ -322,7 +326,7 @@ async function placed<Tx>(
   log: Log<Tx>,
   snapshot: Snapshot,
   name: string,
-  to: StreamStart,
+  to: CheckedStart,
 ): Promise<{ group: Group; position: number }> {
   const { env } = log.context;
   const position = await positionOf(log, snapshot, to);
@@ -335,7 +339,7 @@ async function placed<Tx>(
   return { group: { name, epoch: randomId(env), start, startPosition: position + 1, sinceMs, notBeforeMs }, position };
 }
 
-async function positionOf<Tx>(log: Log<Tx>, snapshot: Snapshot, to: StreamStart): Promise<number> {
+async function positionOf<Tx>(log: Log<Tx>, snapshot: Snapshot, to: CheckedStart): Promise<number> {
   const { trimmed } = snapshot.header.value;
   const { head } = snapshot.state;
   if (to === 'earliest') return trimmed;

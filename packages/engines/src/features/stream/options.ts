@@ -17,6 +17,7 @@ import {
   checkName,
   clampDuration,
 } from '../../runtime/validation/arguments.ts';
+import { checkTime, type PointInTime } from '../../runtime/validation/times.ts';
 import { checkSchema, type QueueSchema } from '../queue-jobs/schema.ts';
 
 /**
@@ -106,7 +107,10 @@ export interface StreamSeekOptions {
 }
 
 /** Where a group continues: at a position, at the first event that is not older than a time, or at either end. */
-export type StreamStart = 'earliest' | 'latest' | number | Date;
+export type StreamStart = 'earliest' | 'latest' | number | PointInTime;
+
+/** A `StreamStart` that has been validated. */
+export type CheckedStart = 'earliest' | 'latest' | number | Date;
 
 /** Options of {@link Stream.consume} and {@link Stream.consumeBatches}. */
 export interface StreamConsumeOptions extends StopOptions {
@@ -167,7 +171,7 @@ export interface OwnedStart {
    * Where a new group starts. If undefined, it starts at `declaredAt`, which is when the application declared the
    * trigger, on the monotonic clock.
    */
-  readonly from: StreamStart | undefined;
+  readonly from: CheckedStart | undefined;
   readonly declaredAt: number;
 }
 
@@ -238,7 +242,7 @@ export interface ConsumeSettings {
    * `wf.waitFor()`. A trigger calls the hook itself, around the callback that the application passed to the trigger.
    */
   readonly isWrapped: boolean;
-  readonly from: StreamStart | OwnedStart | undefined;
+  readonly from: CheckedStart | OwnedStart | undefined;
   readonly concurrentMax: number;
   readonly sizeMax: number;
   readonly attemptsMax: number;
@@ -283,11 +287,10 @@ export function consumeSettings(
   };
 }
 
-export function checkStart(what: string, start: StreamStart): StreamStart {
+export function checkStart(what: string, start: StreamStart): CheckedStart {
   if (start === 'earliest' || start === 'latest') return start;
   if (typeof start === 'number' && Number.isSafeInteger(start) && start >= 1) return start;
-  if (typeof start === 'object' && Number.isFinite(start?.getTime?.())) return start;
-  throw invalid(`${what} must be 'earliest', 'latest', a position from 1 or a Date, not ${shown(start)}`);
+  return new Date(checkTime(what, start, "'earliest', 'latest', a position from 1, or "));
 }
 
 /**

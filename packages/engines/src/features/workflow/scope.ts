@@ -1,5 +1,6 @@
 /** What a workflow function can do. */
 
+import type { PointInTime } from '../../runtime/validation/times.ts';
 import type { StoredValue } from '../../runtime/values/stored.ts';
 import type { StreamReference } from '../queue/producer/triggers.ts';
 import type { JobOptionsFor } from '../queue-jobs/job-options.ts';
@@ -84,8 +85,13 @@ export interface WorkflowCallOptions {
  * callback is still running, so stop when `signal` aborts.
  */
 export interface WorkflowLimitOptions {
-  /** A rate limiter from `shared.limit()`. Each attempt of the step has a cost of 1. */
+  /** A rate limiter from `shared.limit()`. Each attempt of the step consumes `amount` of it. */
   readonly rateLimit?: RateLimiter | undefined;
+  /**
+   * The cost of one attempt in `rateLimit`, such as a number of tokens. Above the limit's capacity, the step fails.
+   * Steps of a similar cost take turns, and cheap ones can overtake an expensive one. Default 1.
+   */
+  readonly amount?: number | undefined;
   /**
    * Steps with the same key share one `concurrentMax`, across all workflows. Without a key, the limit is shared by the
    * steps with the same name in the same workflow.
@@ -193,7 +199,7 @@ export interface WorkflowScope<Tx = never, S = WorkflowSignals, In = unknown> {
   /** Waits for `ms` milliseconds. The run uses no worker meanwhile. */
   sleep(name: string, ms: number, options?: WorkflowCallOptions): Promise<void>;
   /** Waits until `time`, a `Date` or milliseconds since the Unix epoch. A time in the past is allowed. */
-  sleepUntil(name: string, time: Date | number, options?: WorkflowCallOptions): Promise<void>;
+  sleepUntil(name: string, time: PointInTime | number, options?: WorkflowCallOptions): Promise<void>;
   /**
    * Returns the time at which the run's latest call ended, so the result is the same in every replay. Before any call
    * has ended, it returns the time at which the function began. Inside a step, it returns the current time. The time is

@@ -4,7 +4,7 @@ import { ANY, Defined, FILTER, INTERNAL, rejects, throws } from '@quorate/patter
 import { type ExposedClass, exposedClass } from '../../runtime/validation/arguments.ts';
 import { inSteps } from '../../runtime/validation/in-steps.ts';
 import { TRIGGER_OPTIONS } from '../queue/producer/triggers.ts';
-import { FINISH_FILTER, PAGE_OPTIONS, RESULT_OPTIONS } from '../queue/signatures.ts';
+import { PAGE_OPTIONS, RESULT_OPTIONS } from '../queue/signatures.ts';
 import { JOB_OPTIONS } from '../queue-jobs/job-options.ts';
 import { SCHEDULES } from '../schedule/signatures.ts';
 import { STATS_OPTIONS } from '../stats/stats.ts';
@@ -20,11 +20,24 @@ const CONDITIONS = {
   tag: FILTER,
   idPrefix: FILTER,
   errorGroup: FILTER,
+} as const;
+const SELECTION = {
+  ...CONDITIONS,
+  state: FILTER,
   since: FILTER,
   until: FILTER,
-  ...FINISH_FILTER,
+  finishedSince: FILTER,
+  finishedUntil: FILTER,
 } as const;
-const SELECTION = { ...CONDITIONS, state: FILTER } as const;
+/** A filter form sends an empty state or time as undefined. Unlike a missing key or tag, that exposes no other tenant. */
+const LISTING = {
+  ...CONDITIONS,
+  state: true,
+  since: true,
+  until: true,
+  finishedSince: true,
+  finishedUntil: true,
+} as const;
 const CHOICES = { afterUndone: true, calls: true, outOfOrder: true } as const;
 const REDRIVE = { ...CHOICES, fromStep: true, state: true } as const;
 const SIGNAL_VALUE = new Defined('the value of the signal');
@@ -40,8 +53,8 @@ const RUNS: ExposedClass = exposedClass<WorkflowRuns>(
     get: rejects(ANY),
     output: throws(ANY, { after: true, follow: true, signal: true }),
     list: rejects(ANY, PAGE_OPTIONS),
-    find: rejects({ ...SELECTION, ...PAGE_OPTIONS, orderBy: true, reverse: true }),
-    counts: rejects({ ...SELECTION, limit: true }),
+    find: rejects({ ...LISTING, ...PAGE_OPTIONS, orderBy: true, reverse: true }),
+    counts: rejects({ ...LISTING, limit: true }),
     stats: rejects({ ...STATS_OPTIONS, step: FILTER }),
     cancel: inSteps(rejects(ANY)),
     cancelAll: inSteps(rejects(SELECTION)),

@@ -1,16 +1,15 @@
 /** Validates and applies the filters on the time at which a job or a run has finished. */
 import type { FinishRange, StoredQueueJob } from '../../../ports/queue-store.ts';
 import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
+import { checkTime, type PointInTime } from '../../../runtime/validation/times.ts';
 import type { QueueListFilter } from '../options.ts';
 
 /** The upper limit to which time filters are clamped. It is far in the future, but every store can represent it. */
 const TIME_MAX_MS = 2 ** 47;
 
-export function timeBoundOf(what: string, time: Date | undefined): number | undefined {
+export function timeBoundOf(what: string, time: PointInTime | undefined): number | undefined {
   if (time === undefined) return undefined;
-  if (!(time instanceof Date) || Number.isNaN(time.getTime()))
-    throw invalid(`${what} must be a valid Date, not ${shown(time)}`);
-  return Math.min(Math.max(0, time.getTime()), TIME_MAX_MS);
+  return Math.min(Math.max(0, checkTime(what, time)), TIME_MAX_MS);
 }
 
 /** Validates the finish-time filters of a listing, and converts them to milliseconds. Undefined if neither is set. */

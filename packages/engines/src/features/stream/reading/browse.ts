@@ -1,7 +1,7 @@
 /** `stream.browse()`: one page of events, in either direction. */
 import { STREAM_PAGE_MAX } from '../../../ports/stream-store.ts';
-import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import { checkInteger, checkName } from '../../../runtime/validation/arguments.ts';
+import { checkTime, type PointInTime } from '../../../runtime/validation/times.ts';
 import { checkErrorGroup, isInErrorGroup } from '../../stats/error-groups.ts';
 import { inspectedEvent, type StreamEvent } from '../events.ts';
 import { checkBoolean } from '../options.ts';
@@ -19,7 +19,7 @@ export interface StreamBrowseOptions {
   /** Returns only the dead letters whose error is in this group: an `id` from the `errors` of `stats()`. */
   readonly errorGroup?: string;
   /** The position or time at which the page starts, inclusive. Default: the first event, or with `reverse` the last. */
-  readonly from?: number | Date | undefined;
+  readonly from?: number | PointInTime | undefined;
   /** Goes from newer to older events. Default false. */
   readonly reverse?: boolean | undefined;
   /** The maximum number of events in the page, up to 1,000. A page also ends at about 1 MiB. Default 100. */
@@ -57,8 +57,8 @@ async function readPage<Tx>(log: Log<Tx>, options: StreamBrowseOptions): Promise
   const limit = checkInteger('limit', options.limit ?? LIMIT_DEFAULT, 1, STREAM_PAGE_MAX);
   if (key !== undefined) checkName(key, 'key');
   if (typeof from === 'number') checkInteger('from', from, 0);
-  else if (from !== undefined && !Number.isFinite(from?.getTime?.()))
-    throw invalid(`from must be a position or a Date, not ${shown(from)}`);
+  const fromMs =
+    from === undefined || typeof from === 'number' ? undefined : checkTime('from', from, 'a position, or ');
 
   const snapshot = await log.inspect();
   const { head } = snapshot.state;
@@ -66,10 +66,10 @@ async function readPage<Tx>(log: Log<Tx>, options: StreamBrowseOptions): Promise
   const step = isReversed ? -1 : 1;
   let first = isReversed ? head : trimmed + 1;
   if (typeof from === 'number') first = isReversed ? Math.min(from, first) : Math.max(from, first);
-  else if (from !== undefined)
+  else if (fromMs !== undefined)
     first = isReversed
-      ? await positionBefore(log, snapshot, from.getTime() + 1)
-      : (await positionBefore(log, snapshot, from.getTime())) + 1;
+      ? await positionBefore(log, snapshot, fromMs + 1)
+      : (await positionBefore(log, snapshot, fromMs)) + 1;
 
   const count = Math.min(limit + 1, STREAM_PAGE_MAX);
   const found =

@@ -3,6 +3,7 @@ import type { JobPhase } from '../../../ports/job-index.ts';
 import type { FinishRange, QueueJobState } from '../../../ports/queue-store.ts';
 import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import { checkName } from '../../../runtime/validation/arguments.ts';
+import type { PointInTime } from '../../../runtime/validation/times.ts';
 import { checkReverse, finishRangeOf, timeBoundOf } from '../../queue/management/finish-range.ts';
 import { checkErrorGroup } from '../../stats/error-groups.ts';
 import { JOB_STATES, type WorkflowRunState, type WorkflowRunSummary } from '../run-info.ts';
@@ -19,13 +20,13 @@ export interface WorkflowRunFilter {
   /** The run's id starts with this text. */
   readonly idPrefix?: string;
   /** The run was started at this time or later. */
-  readonly since?: Date;
+  readonly since?: PointInTime;
   /** The run was started before this time. */
-  readonly until?: Date;
+  readonly until?: PointInTime;
   /** The run finished or became stuck at this time or later. */
-  readonly finishedSince?: Date;
+  readonly finishedSince?: PointInTime;
   /** The run finished or became stuck before this time. */
-  readonly finishedUntil?: Date;
+  readonly finishedUntil?: PointInTime;
   /**
    * The run has failed, is stuck or retries a step with an error of this group: an `id` from the `errors` of `stats()`.
    * Errors have no index, so the other failed and unfinished runs are read too.
@@ -33,8 +34,14 @@ export interface WorkflowRunFilter {
   readonly errorGroup?: string;
 }
 
+type FormField = 'state' | 'since' | 'until' | 'finishedSince' | 'finishedUntil';
+type FormFields = { readonly [Name in FormField]?: WorkflowRunFilter[Name] | undefined };
+
+/** Selects the runs of a listing. Its state and its times may also be undefined, which selects all. */
+export interface WorkflowListFilter extends Omit<WorkflowRunFilter, FormField>, FormFields {}
+
 /** Options of {@link WorkflowRuns.find}. */
-export interface WorkflowFindOptions extends WorkflowRunFilter {
+export interface WorkflowFindOptions extends WorkflowListFilter {
   /**
    * The time by which the runs are sorted. With `finished`, runs without a `finishedAt` are left out. Default
    * `started`.
@@ -54,7 +61,7 @@ export interface WorkflowFindOptions extends WorkflowRunFilter {
 }
 
 /** Options of {@link WorkflowRuns.counts}. */
-export interface WorkflowCountOptions extends WorkflowRunFilter {
+export interface WorkflowCountOptions extends WorkflowListFilter {
   /** Each count stops at this number. By default, only those of finished runs without a filter stop, at 100,000. */
   readonly limit?: number | undefined;
 }
@@ -119,13 +126,13 @@ export const TIME_DIGITS = 14;
 export const ID_LENGTH = 24;
 export const timeDigits = (ms: number): string => ms.toString(16).padStart(TIME_DIGITS, '0');
 
-function boundOf(what: string, time: Date | undefined): string | undefined {
+function boundOf(what: string, time: PointInTime | undefined): string | undefined {
   const ms = timeBoundOf(what, time);
   return ms === undefined ? undefined : timeDigits(ms);
 }
 
 /** Validates a filter, and returns the query for its runs, newest first. */
-export function queryOf(filter: WorkflowRunFilter): RunQuery {
+export function queryOf(filter: WorkflowListFilter): RunQuery {
   const { state, key, tag, idPrefix, since, until } = filter;
   const terms: string[] = [];
   if (key !== undefined) terms.push(keyTerm(checkName(key, 'key')));

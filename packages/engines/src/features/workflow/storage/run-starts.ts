@@ -4,6 +4,7 @@ import type { JournalStore } from '../../../ports/journal-store.ts';
 import type { NewQueueJob } from '../../../ports/queue-store.ts';
 import type { Context } from '../../../runtime/context.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import { remedyFor } from '../../../runtime/identity.ts';
 import { syncStoresOf } from '../../../runtime/sync-stores.ts';
 import type { Queue } from '../../queue/queue.ts';
 import { countWaiting } from '../../queue/worker/job-stats.ts';
@@ -97,7 +98,7 @@ export class RunStarts {
     const first = startFingerprintOf(values, existing);
     if (first === undefined || first === startFingerprintOf(values, { input }))
       return { isNew: existing.token === token };
-    const message = `run ${id} of workflow ${this.#store.workflow} was started with another input: use a new id for new work`;
+    const message = `run ${id} of workflow ${this.#store.workflow} was started with another input: ${remedyFor('id')}`;
     return { isNew: false, mismatch: new EngineError('mismatch', message) };
   }
 }

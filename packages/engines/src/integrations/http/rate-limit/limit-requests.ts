@@ -2,7 +2,7 @@ import type { ServerResponse } from 'node:http';
 import type { RateLimitKeyOptions } from '../../../features/rate-limit/options.ts';
 import { checkLimit, type RateLimiter } from '../../../features/rate-limit/rate-limiter.ts';
 import { invalid, isEngineError } from '../../../runtime/errors/engine-error.ts';
-import { checkAbove, checkFunction, checkKnown, type Names } from '../../../runtime/validation/arguments.ts';
+import { checkFrom, checkFunction, checkKnown, type Names } from '../../../runtime/validation/arguments.ts';
 import {
   addressOfHonoRequest,
   addressOfNodeRequest,
@@ -91,7 +91,7 @@ class RequestGate {
     checkKnown('limitRequests', options, OPTIONS);
     const { key, amount = 1 } = options;
     if (key !== undefined) checkFunction('key', key);
-    if (typeof amount !== 'function' && checkAbove('amount', amount, 0) > limit.capacity)
+    if (typeof amount !== 'function' && checkFrom('amount', amount, 0) > limit.capacity)
       throw invalid(`amount must be at most ${limit.capacity}, the capacity of the limit, not ${amount}`);
     this.#limit = limit;
     this.#options = options;

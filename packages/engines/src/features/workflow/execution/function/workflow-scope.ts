@@ -6,13 +6,8 @@ import { ANY, guardMethods, type Refuse, rejects, throws } from '@quorate/patter
 import type { WorkflowCall } from '@quorate/patterns/workflow';
 import { invalid, shown } from '../../../../runtime/errors/engine-error.ts';
 import { errorDetailsOf } from '../../../../runtime/errors/error-details.ts';
-import {
-  checkFrom,
-  checkFunction,
-  checkKnown,
-  checkName,
-  clampDuration,
-} from '../../../../runtime/validation/arguments.ts';
+import { checkFunction, checkKnown, checkName } from '../../../../runtime/validation/arguments.ts';
+import { checkDelay, checkTimeOrMs } from '../../../../runtime/validation/times.ts';
 import { type StreamReference, sourceOf } from '../../../queue/producer/triggers.ts';
 import { JOB_OPTIONS } from '../../../queue-jobs/job-options.ts';
 import { isContract } from '../../contract.ts';
@@ -203,7 +198,7 @@ export function scopeOf(id: string, target: ScopeTarget, branch?: Branch): Workf
     target.call('receive', name, branch, () => ({
       ...more,
       isCleanup: isCleanup(options, RECEIVE_OPTIONS),
-      waitMs: options.timeoutMs === undefined ? undefined : durationOf('timeoutMs', options.timeoutMs),
+      waitMs: options.timeoutMs === undefined ? undefined : checkDelay('timeoutMs', options.timeoutMs),
     }));
   // A reply counts as a cleanup call, which runs even after a cancellation, because the request's sender is waiting.
   const reply = (name: string, replyTo: string | undefined, outcomeOf: () => Outcome): Promise<void> =>
@@ -239,10 +234,13 @@ export function scopeOf(id: string, target: ScopeTarget, branch?: Branch): Workf
     sleep: (name, ms, options = {}) =>
       target.call('sleep', name, branch, () => ({
         isCleanup: isCleanup(options, CALL_OPTIONS),
-        waitMs: durationOf('ms', ms),
+        waitMs: checkDelay('ms', ms),
       })),
     sleepUntil: (name, time, options = {}) =>
-      target.call('sleep', name, branch, () => ({ isCleanup: isCleanup(options, CALL_OPTIONS), endMs: timeOf(time) })),
+      target.call('sleep', name, branch, () => ({
+        isCleanup: isCleanup(options, CALL_OPTIONS),
+        endMs: checkTimeOrMs('the time', time),
+      })),
     receive: (name: string, options?: WorkflowReceiveOptions) => receive(name, options),
     request: (name: string, options?: WorkflowReceiveOptions) =>
       receive(name, options, { wrap: (value, replyTo) => requestOf(name, value, replyTo) }),
@@ -253,7 +251,7 @@ export function scopeOf(id: string, target: ScopeTarget, branch?: Branch): Workf
         if (when !== undefined) checkFunction('when', when);
         return {
           ...call,
-          waitMs: timeoutMs === undefined ? undefined : durationOf('timeoutMs', timeoutMs),
+          waitMs: timeoutMs === undefined ? undefined : checkDelay('timeoutMs', timeoutMs),
           events: { source: sourceOf(stream), key: checkName(key, 'key'), when: when as EventQuery['when'] },
         };
       }),
@@ -317,13 +315,4 @@ function isCleanup(options: WorkflowCallOptions, known: Readonly<Record<string, 
 function compensationOf(compensate: unknown): Callback | undefined {
   if (compensate !== undefined) checkFunction('compensate', compensate);
   return compensate as Callback | undefined;
-}
-
-/** Validates a duration. A negative one counts as 0, because it usually comes from a deadline that has passed. */
-const durationOf = (what: string, ms: number): number => (ms < 0 ? 0 : clampDuration(checkFrom(what, ms, 0)));
-
-function timeOf(time: Date | number): number {
-  const ms = typeof time === 'number' || time instanceof Date ? new Date(time).getTime() : Number.NaN;
-  if (!Number.isNaN(ms)) return ms;
-  throw invalid(`the time must be a valid Date, or milliseconds since the Unix epoch, not ${shown(time)}`);
 }
