@@ -166,7 +166,7 @@ describe.skipIf(path === undefined)('a mounted dashboard, in a browser', { timeo
     await open('queues');
     await page.getByRole('link', { name: markup }).click();
     await page.getByRole('heading', { name: markup }).waitFor();
-    await row(page, markup).getByRole('link').click();
+    await row(page, markup).getByRole('link').first().click();
     expect(await page.locator('pre').textContent()).toBe(`"${markup}"`);
     expect(await page.locator('img').count()).toBe(0);
   });

@@ -3,13 +3,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createPool } from 'mysql2/promise';
 import { startNode } from 'quorate';
-import { openBackend } from 'quorate/engines';
-import { afterAll, describe } from 'vitest';
+import { type Coordinator, openBackend } from 'quorate/engines';
+import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../free-ports.ts';
 import { MysqlServer, mysqlPrograms } from '../../peers/engines/servers/mysql-server.fixture.ts';
 import { PostgresServer, postgresPrograms } from '../../peers/engines/servers/postgres-server.fixture.ts';
 import { RedisServer, redisPrograms } from '../../peers/engines/servers/redis-server.fixture.ts';
+import { Operator } from './operator.fixture.ts';
 import { describeOtherWriters } from './other-writers.fixture.ts';
+import { range, WAIT } from './scenario.fixture.ts';
 import { describeDashboard, QUIET } from './suite.fixture.ts';
 
 const postgres = postgresPrograms();
@@ -37,6 +39,20 @@ describe.skipIf(postgres === undefined)('on PostgreSQL', () => {
     return openBackend(url, QUIET);
   });
   describeOtherWriters(() => url);
+
+  test('a lock shows how many processes wait for it', async () => {
+    const all = await Promise.all(range(3).map(() => openBackend(url, QUIET)));
+    onTestFinished(async () => void (await Promise.all(all.map((each) => each.close({ timeoutMs: 0 })))));
+    const [holder, ...others] = all as [Coordinator, ...Coordinator[]];
+    await holder.lock('wanted').acquire();
+    for (const other of others)
+      other
+        .lock('wanted')
+        .acquire()
+        .catch(() => {});
+    const held = async () => (await new Operator(holder).open('locks', { search: 'wanted' })).lines('Held');
+    await expect.poll(held, WAIT).toEqual([expect.stringMatching(/\| 2$/)]);
+  });
 });
 
 describe.skipIf(mysql === undefined)('on MySQL', () => {

@@ -72,7 +72,8 @@ export function SectionView({ route, isReadOnly, children }: Props): JSX.Element
         {view === undefined && problem === undefined && <p class="loading">Loading…</p>}
         {view !== undefined && <Heading view={view} />}
         {view?.blocks.map((block, position) => (
-          <BlockView key={position} block={block} />
+          // A table keeps its selection when a block appears above it. Its title may have a count.
+          <BlockView key={block.kind === 'table' ? (block.search ?? block.title) : position} block={block} />
         ))}
         {children}
         {feedback}

@@ -8,8 +8,12 @@ import { useScope } from './scope.ts';
 const FITTING_LENGTH = 32;
 
 const UNBROKEN_LENGTH = 24;
+const ID_LENGTH = 60;
 
-const lengthOf = (text: string): string => (text.length <= UNBROKEN_LENGTH ? 'short' : 'long');
+function lengthOf(text: string): string {
+  if (text.length <= UNBROKEN_LENGTH) return 'short';
+  return text.length > ID_LENGTH && text.includes(' ') ? 'sentence' : 'long';
+}
 
 interface Props {
   readonly value: Value;

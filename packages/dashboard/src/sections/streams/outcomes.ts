@@ -85,6 +85,9 @@ async function outcomeOf(subject: Subject): Promise<Outcome> {
     const to = { stream: stream.name, group: group.name, show: 'dead', event: String(letter.position) };
     return { state: { ...badge('Dead letter', 'bad'), to }, details: [errorExcerpt(letter.failure?.error)] };
   }
+  // This group only wakes runs. They read the stream themselves, also before its start.
+  if (group.owner?.role === 'waits')
+    return { state: badge('Handled', 'good'), details: ['Runs that wait for its key can receive it.'] };
   const effects = group.owner?.role === 'trigger' ? await effectsOf(subject) : { found: [] };
   if (effects.refused !== undefined) return { state: badge('Action failed', 'bad'), details: effects.found };
   // A seek moves the start, so the group may have handled an earlier event before that.

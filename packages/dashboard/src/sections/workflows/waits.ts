@@ -18,9 +18,13 @@ export async function waitBlocks(shared: Shared, workflow: string, run: Workflow
 }
 
 async function explain(shared: Shared, workflow: string, run: WorkflowRunInfo, wait: WorkflowStepInfo): Promise<Block> {
-  const { stream, key } = wait.event!;
-  const subject = `${wait.name} waits for an event with the key ${key} in ${stream}.`;
-  const all = keyLink(stream, key);
+  const { stream, key, passedOver } = wait.event!;
+  const subject = `The call ${wait.name} waits for an event with the key ${key} in ${stream}.`;
+  const all = { ...keyLink(stream, key), text: 'All events with this key' };
+  if (passedOver !== undefined) {
+    const text = `${subject} It has passed over a match that another call of this run had already received:`;
+    return notice(text, 'warning', eventLink(stream, passedOver), all);
+  }
   // Read before the events, so that an event that the group has passed is not missing from them.
   const { groups = [] } = (await shared.stream(stream).status()) ?? {};
   const group = groups.find(({ owner }) => owner?.role === 'waits' && owner.name === workflow);
