@@ -62,6 +62,12 @@ afterAll(async () => {
   rmSync(directory, { recursive: true, force: true });
 });
 
+test('the token that dev prints permits changes on the dashboard of every node', async () => {
+  const [, token] = /token=(\w+)/.exec(dev.output)!;
+  for (const address of http().split(','))
+    expect(await (await fetch(`http://${address}/cluster?token=${token}`)).json()).toMatchObject({ readOnly: null });
+});
+
 describe('keys', () => {
   test('put, get and del work, and get exits with 1 for a missing key', async () => {
     expect(await on('put', 'greeting', 'hello')).toMatchObject({

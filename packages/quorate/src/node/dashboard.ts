@@ -34,6 +34,7 @@ export function livePages(
         if (load === undefined) throw new Error('this program was bundled');
         return (await (await load()).siteFiles()).get(name);
       } catch (cause) {
+        if (Object(cause).code === 'not-built') throw cause;
         const advice = 'if the program is bundled, mark quorate as external, or open the dashboard of another node';
         throw new Error(`the dashboard's files were not found: ${advice}`, { cause });
       }

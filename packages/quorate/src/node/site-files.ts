@@ -2,7 +2,7 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { extname } from 'node:path';
 import type { SiteFile } from '@quorate/dashboard/cluster-api';
-import { SITE, SITE_POLICY } from '@quorate/lab';
+import { IS_CLONE, SITE, SITE_POLICY } from '@quorate/lab';
 
 const TYPES: Readonly<Record<string, string>> = {
   '.html': 'text/html; charset=utf-8',
@@ -28,7 +28,8 @@ async function readSite(): Promise<ReadonlyMap<string, SiteFile>> {
     const names = await readdir(SITE);
     return new Map(await Promise.all(names.map(async (name) => [name, await readOne(name)] as const)));
   } catch (cause) {
-    throw new Error('the lab has not been built: run npm run build:pages', { cause });
+    const error = new Error('the lab has not been built: run npm run build:pages', { cause });
+    throw IS_CLONE ? Object.assign(error, { code: 'not-built' }) : error;
   }
 }
 

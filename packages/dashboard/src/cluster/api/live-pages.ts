@@ -84,8 +84,6 @@ const SITE = '/lab/';
 /** The redirect target for `/` and `/lab`. It is relative, so that it works behind a proxy with a path prefix. */
 const ENTRY = 'lab/live.html';
 
-/** Only a clone of the repository runs the TypeScript sources. `npm start` builds its pages in the background. */
-const IS_CLONE = import.meta.url?.endsWith('.ts') === true;
 const NOT_BUILT =
   'The lab has not been built yet. This page reloads until npm start or npm run build:pages has built it.\n';
 
@@ -299,7 +297,8 @@ export class LivePages implements AsyncDisposable {
       if (file === undefined) send(request, response, 404, TEXT_TYPE, 'Page not found.\n');
       else send(request, response, 200, file.headers, file.body);
     } catch (error) {
-      if (IS_CLONE) return send(request, response, 503, { ...TEXT_TYPE, refresh: '2' }, NOT_BUILT);
+      if (Object(error).code === 'not-built')
+        return send(request, response, 503, { ...TEXT_TYPE, refresh: '2' }, NOT_BUILT);
       send(
         request,
         response,

@@ -107,7 +107,7 @@ function LeaseRow({ lease, mayWrite, done }: RowProps): JSX.Element {
           <ConfirmButton
             isConfirming={isConfirming}
             title="Revoke…"
-            what={`Revokes the lease${keyCount === 0 ? '' : ` and deletes ${howMany}`}. Its holder is notified, and may create a new lease.`}
+            what={`Revokes the lease ${formatLeaseId(id)}${keyCount === 0 ? '' : ` and deletes ${howMany}`}. Its holder is notified, and may create a new lease.`}
             yes="Revoke lease"
             act={async () => {
               await call('lease/revoke', { ID: String(id) });
