@@ -217,6 +217,7 @@ export const events = scene({
       await sleep(env, 500);
     }),
     'stream.redrive': flat(({ log }) => log.redrive('mail')),
+    'stream.seekPlan': flat(({ log, size }) => log.seekPlan('mail', size / 2)),
     'stream.seek': flat(({ log, size }) => log.seek('mail', size / 2)),
     'stream.removeGroup': flat(({ log }) => log.removeGroup('mail')),
     'stream.delete': paged(({ log }) => log.delete()),

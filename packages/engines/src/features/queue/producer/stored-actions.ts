@@ -4,7 +4,7 @@
  * docs/internals/workflows.md#triggers-and-event-waits.
  */
 import { reasonOf } from '@quorate/patterns/base';
-import type { QueueOutcome } from '../../../ports/queue-store.ts';
+import type { QueueClaim, QueueOutcome } from '../../../ports/queue-store.ts';
 import { readEach } from '../../../runtime/async/read-each.ts';
 import { withTimeout } from '../../../runtime/async/time.ts';
 import type { Context } from '../../../runtime/context.ts';
@@ -15,9 +15,10 @@ import { fingerprintOf } from '../../../runtime/fingerprint.ts';
 import { CALLER, type OnBehalf } from '../../../runtime/handlers/caller.ts';
 import { REQUEST_TIMEOUT_MS } from '../../../runtime/intercept.ts';
 import { type Companion, Companions, companionQueueOf } from '../../queue-jobs/companion-queues.ts';
-import { newJob, optionsIn, VALUE_MAX_BYTES } from '../../queue-jobs/new-jobs.ts';
+import { historyIn, newJob, optionsIn, VALUE_MAX_BYTES } from '../../queue-jobs/new-jobs.ts';
 import { queueStoreOf } from '../../queue-jobs/store.ts';
 import type { StreamEvent } from '../../stream/events.ts';
+import { JobHistory } from '../history.ts';
 import { PAGE_MAX } from '../management/bulk.ts';
 import { keyedIds, type Target } from '../management/keyed-jobs.ts';
 import type { HeldJob } from '../worker/attempt.ts';
@@ -162,15 +163,18 @@ export class StoredActions<Action> {
     return { kind: 'release', delayMs: Math.min(Math.max(pauseMs, PAUSE.minMs), PAUSE.maxMs) };
   }
 
-  #failure({ job, history }: HeldJob, error: unknown): QueueOutcome {
+  #failure({ job }: HeldJob, error: unknown): QueueOutcome & Pick<QueueClaim, 'options'> {
     const { env, values, warnings } = this.#context;
     const text = values.encodeText(reasonOf(error));
     const isInvalid = error instanceof EngineError && error.code === 'invalid-argument' && !isCallbackFailure(error);
     if (isInvalid || (isRefusal(error) && error.reason !== 'job-stopping')) {
+      // A renewal of the claim would store the job's own history, and after a crash the action would look redriven. So
+      // only the settlement carries the error.
+      const history = new JobHistory(values, historyIn(values, job.options));
       history.fail(job.attempt, env.clock.wall(), errorDetailsOf(error));
       const message = `an action was refused, and is now dead letter ${optionsIn(job.options).id} of queue ${this.#name}: ${reasonOf(error)}`;
       warnings.emit('QUORATE_QUEUE', message, error);
-      return { kind: 'fail', error: text };
+      return { kind: 'fail', error: text, options: history.unsaved };
     }
     if (isCallbackFailure(error))
       warnings.once('QUORATE_QUEUE', `queue ${this.#name} keeps retrying an action: ${reasonOf(error)}`, { error });
