@@ -106,3 +106,33 @@ test('a run of format 2 is stuck before a signal goes to a later receive than it
     await orders.redrive('1');
     expect(await orders.result('1')).toEqual([2, 1]);
   }));
+
+test('a sample of a redrive that has withheld a signal waits for a new one', () =>
+  simulated(async (setting) => {
+    const [checkout, paid] = [
+      { type: 'step', name: 'checkout' },
+      { type: 'receive', name: 'paid' },
+    ];
+    const journal = [
+      { kind: 'done', call: checkout, atMs: 0 },
+      { kind: 'done', call: paid, value: 'refunded', message: 0, atMs: 0 },
+      { kind: 'aborted', error: { name: 'Error', message: 'down' }, atMs: 0 },
+      { kind: 'done', call: { ...checkout, type: 'compensation' }, atMs: 0 },
+      { kind: 'redriven', epoch: 1, plan: { cut: 0, actions: 'pp', spent: [1] }, atMs: 0 },
+    ];
+    const data = {
+      format: 3,
+      id: '1',
+      version: 1,
+      eventsOnce: true,
+      redrive: { afterUndone: 'repeat', epoch: 1, messages: 1 },
+    };
+    await store(setting, { ...data, journal }, journal.length);
+    const orders = setting.shared.workflow('orders', (wf) =>
+      wf.step('checkout', () => {}).then(() => wf.receive('paid')),
+    );
+    orders.work();
+    await setting.pass(10_000);
+    await orders.signal('1', 'paid', 'new');
+    expect(await orders.result('1')).toBe('new');
+  }));
