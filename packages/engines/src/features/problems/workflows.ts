@@ -1,10 +1,12 @@
+import type { StoredQueueJob } from '../../ports/queue-store.ts';
 import { readEach } from '../../runtime/async/read-each.ts';
 import type { QueueStatus } from '../inspection/queues.ts';
 import { ACTIONS_PREFIX } from '../queue/producer/stored-actions.ts';
 import { queryOf } from '../workflow/finding/filter.ts';
 import { countAll, countRuns, findPage } from '../workflow/finding/queries.ts';
+import { search } from '../workflow/finding/search.ts';
 import { summaryOf } from '../workflow/run-info.ts';
-import { QUEUE_PREFIX, signalQueueOf } from '../workflow/storage/format.ts';
+import { QUEUE_PREFIX, type RunFailure, signalQueueOf } from '../workflow/storage/format.ts';
 import { heldRuns } from '../workflow/storage/held-runs.ts';
 import { type RunStore, RunStores } from '../workflow/storage/run-store.ts';
 import { activeNames, discardedFailures, largerOf, stepRetries } from './attempts.ts';
@@ -20,6 +22,10 @@ import {
   tally,
 } from './check.ts';
 import { backlog, countQueues, givenUp, intakeFindings } from './queues.ts';
+
+/** The first page of cancelled runs, and the size above which a run's input is not read. */
+const CANCELLED_PAGE = 100;
+const VALUE_MAX_BYTES = 16_384;
 
 export const workflowsCheck: Check = {
   feature: 'workflow',
@@ -42,9 +48,9 @@ export const workflowsCheck: Check = {
 async function findingOf(inspection: Inspection, queue: QueueStatus): Promise<Finding> {
   const name = queue.name.slice(QUEUE_PREFIX.length);
   const store = inspection.context.state(RunStores).of(name, inspection.timeoutMs);
-  const { queued, running, waiting, completed, failed } = await countAll(store, queue, COUNT_MAX + 1);
+  const { queued, running, waiting, completed, failed, cancelled } = await countAll(store, queue, COUNT_MAX + 1);
   const counts = { queued, running, waiting, completed, ...(failed > 0 && { failed }) };
-  const kept = failed === 0 ? [] : await failures(inspection, store);
+  const kept = failed + cancelled === 0 ? [] : await failures(inspection, store, { failed, cancelled });
   return {
     name,
     state: tally(counts),
@@ -70,18 +76,40 @@ async function waitingSignals({ context, timeoutMs }: Inspection, name: string):
  * Some failures are part of the business, such as a declined card. So they are a warning for an hour, and an error only
  * while no run has completed in that time.
  */
-async function failures(inspection: Inspection, store: RunStore): Promise<Symptom[]> {
+async function failures(
+  inspection: Inspection,
+  store: RunStore,
+  kept: { readonly failed: number; readonly cancelled: number },
+): Promise<Symptom[]> {
   const recentMs = (await inspection.now()) - RECENT_MS;
   const { jobs } = await store.call(() => store.port.list(store.queue, 'completed', 1, undefined, 0));
   const completedMs = jobs[0]?.finishedAtMs ?? 0;
   const since = new Date(Math.ceil(Math.min(recentMs, completedMs)));
   const query = queryOf({ state: 'failed', finishedSince: since });
-  const count = (await countRuns(store, query, COUNT_MAX + 1)).failed;
-  const [latest] = count === 0 ? [] : (await findPage(store, { ...query, isByFinish: true }, 1)).jobs;
+  const failed = kept.failed === 0 ? 0 : (await countRuns(store, query, COUNT_MAX + 1)).failed;
+  const missed = kept.cancelled === 0 ? [] : await missedDeadlines(store, since);
+  const count = failed + missed.length;
+  const [latest] = failed === 0 ? missed : (await findPage(store, { ...query, isByFinish: true }, 1)).jobs;
   const error = latest && summaryOf(store.context.values, store.workflow, latest).error;
   const symptoms =
     completedMs < recentMs
       ? symptom('error', 'failed', count, ['failed run', 'and no recent success'], error)
       : symptom('warning', 'failed', count, ['failed run', 'in the last hour'], error);
   return symptoms.map((each) => ({ ...each, since }));
+}
+
+/**
+ * Returns the runs that their deadline has cancelled since then, latest first. The index does not tell them from other
+ * cancelled runs, so the search is bounded. The statistics count those that it misses.
+ */
+async function missedDeadlines(store: RunStore, since: Date): Promise<StoredQueueJob[]> {
+  const query = { ...queryOf({ state: 'cancelled', finishedSince: since }), isByFinish: true };
+  const missed: StoredQueueJob[] = [];
+  let read = 0;
+  for await (const jobs of search(store, query, CANCELLED_PAGE, VALUE_MAX_BYTES)) {
+    missed.push(...jobs.filter(({ result = '{}' }) => (JSON.parse(result) as RunFailure).hasMissedDeadline));
+    read += jobs.length;
+    if (read > COUNT_MAX) break;
+  }
+  return missed;
 }

@@ -10,9 +10,9 @@ import { subjectOfQueue } from '../queue/worker/job-stats.ts';
 import type { Companion } from '../queue-jobs/companion-queues.ts';
 import { historyIn } from '../queue-jobs/new-jobs.ts';
 import { Meter } from '../stats/meter.ts';
-import { deadlineError, isMissedDeadline, warnOfMissedDeadline } from './deadline.ts';
+import { deadlineError, warnOfMissedDeadline } from './deadline.ts';
 import { deadlineQueueOf, type Timer } from './storage/deadline-jobs.ts';
-import { cancelMessage, outcomeOf, type RunData } from './storage/format.ts';
+import { cancelMessage, isMissedDeadline, outcomeOf, type RunData } from './storage/format.ts';
 import type { RunStore } from './storage/run-store.ts';
 
 const TIMERS_AT_ONCE = 100;

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { Coordinator } from '../../coordinator.ts';
 import type { FailedWork } from '../../runtime/handlers/work.ts';
+import { sandbox } from '../../testing/sandbox.ts';
 import { simulated } from './workflow.fixture.ts';
 
 test('a missed deadline is reported as a failure, also for a run that waits for its key, and a cancellation is not', () =>
@@ -25,3 +26,17 @@ test('a missed deadline is reported as a failure, also for a run that waits for 
     expect((await orders.stats()).total).toMatchObject({ failed: 2 });
     expect(await shared.admin.problems()).toMatchObject([{ name: 'orders', kind: 'failed', count: 2 }]);
   }));
+
+test('a missed deadline is a problem although its worker crashes before it has written its statistics', async () => {
+  await using box = sandbox();
+  const worker = box.instance({ onWarning() {} });
+  const orders = worker.workflow('orders', (wf) => wf.receive('never'));
+  orders.work();
+  await orders.start('1', undefined, { deadlineMs: 100 });
+  await box.advance(1000);
+  await box.crash(worker);
+  const { admin, backend } = box.instance();
+  expect(await admin.problems()).toMatchObject([{ name: 'orders', kind: 'failed', count: 1 }]);
+  const [job] = (await backend.queues!.list('workflow/orders', 'cancelled', 1)).jobs;
+  expect(JSON.parse(job!.result!)).toMatchObject({ state: 'cancelled', hasMissedDeadline: true });
+});

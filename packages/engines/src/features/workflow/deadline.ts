@@ -8,9 +8,7 @@ import type { StoredWork } from '../../runtime/handlers/work-hooks.ts';
 import { checkAbove, clampDuration } from '../../runtime/validation/arguments.ts';
 import { dueOf } from '../queue-jobs/new-jobs.ts';
 import type { WorkflowStartOptions } from './options.ts';
-import { abortError, type RunData } from './storage/format.ts';
-
-const MISSED = 'deadline-missed';
+import { abortError, DEADLINE_MISSED, type RunData } from './storage/format.ts';
 
 /** Computes a run's deadline. `deadlineMs` counts from when the run is due, after any `delayMs` or `runAt`. */
 export function deadlineOf(
@@ -26,11 +24,8 @@ export function deadlineOf(
 export function deadlineError(workflow: string, id: string, ms: number): ErrorDetails {
   const error = abortError('cancelled', workflow, id);
   const message = `${error.message}, because it took longer than its deadlineMs of ${ms}`;
-  return { ...error, message, fields: { reason: MISSED } };
+  return { ...error, message, fields: { reason: DEADLINE_MISSED } };
 }
-
-/** Whether this error of a cancelled run is that of its deadline. Such a run is reported as a failure. */
-export const isMissedDeadline = (error: ErrorDetails): boolean => error.fields?.['reason'] === MISSED;
 
 export function warnOfMissedDeadline(
   { warnings, hooks }: Context<unknown>,

@@ -173,7 +173,7 @@ export class JobStats {
       delayMs,
     });
     const keptMs = kind === 'complete' ? keepMs : kind === 'fail' && keepDeadMax !== 0 ? keepDeadMs : 0;
-    // A run that has missed its deadline is cancelled, so the problems do not find it among the failed runs.
+    // A run that has missed its deadline is cancelled, and the problems search only the latest cancelled runs.
     const isCancelled = outcome.kind === 'complete' && outcome.hasFailed === false;
     if (kind !== 'retry' && (keptMs < REPORTED_MS || isCancelled)) this.#meter.tally().discarded++;
   }

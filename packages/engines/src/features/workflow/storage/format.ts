@@ -295,6 +295,8 @@ export interface RunData {
 export interface RunFailure {
   readonly state: 'failed' | 'cancelled';
   readonly error: ErrorDetails;
+  /** Set if the run's deadline has cancelled it. Unlike `error`, it can be read without the application's codec. */
+  readonly hasMissedDeadline?: true | undefined;
   /**
    * The `proof` of the cancellation message, if the run was cancelled before any worker had claimed it. The message
    * that reports the run's end to its parent carries the same proof.
@@ -392,8 +394,14 @@ export const runDataOf = (values: Values, job: { readonly data: string }, readin
   values.unpack(JSON.parse(job.data) ?? {}, ['input'], reading);
 
 /** Serialises the failure of a failed or cancelled run. The text is stored as the result of the run's job. */
-export const failureText = (values: Values, failure: RunFailure): string =>
-  JSON.stringify(values.pack(failure, ['error']));
+export function failureText(values: Values, failure: RunFailure): string {
+  const hasMissedDeadline = (failure.state === 'cancelled' && isMissedDeadline(failure.error)) || undefined;
+  return JSON.stringify(values.pack({ ...failure, hasMissedDeadline }, ['error']));
+}
+
+/** The `reason` of the error with which a deadline cancels a run. Such a run is reported as a failure. */
+export const DEADLINE_MISSED = 'deadline-missed';
+export const isMissedDeadline = (error: ErrorDetails): boolean => error.fields?.['reason'] === DEADLINE_MISSED;
 
 /**
  * Serialises the reason why a run is stuck. The text is stored as the error of the run's job. It is ASCII, so that a
