@@ -67,8 +67,10 @@ export class SandboxInstance implements CrashDetector {
     return this.#onCrash(() => void timeline.at(timeline.clock.monotonic() + ttlMs, () => void expire(backend)));
   }
 
+  /** A request that was in flight at the crash can still acquire a lease, so `action` also runs after the crash. */
   #onCrash(action: () => void): Disposable {
-    this.#atCrash.add(action);
+    if (this.#crashed.signal.aborted) action();
+    else this.#atCrash.add(action);
     return { [Symbol.dispose]: () => void this.#atCrash.delete(action) };
   }
 

@@ -112,6 +112,19 @@ test.each(FEATURES)('with repeat, the %s handler runs twice', async (_, start) =
   expect(handler).toHaveBeenCalledTimes(2);
 });
 
+test('a lock that an instance is acquiring when it crashes expires after its ttlMs', async () => {
+  await using box = sandbox({ ioMaxMs: 0 });
+  const survivor = box.instance();
+  for (let microtasks = 0; microtasks < 40; microtasks++) {
+    const [crashing, name] = [box.instance(), `report-${microtasks}`];
+    void crashing.lock(name, { ttlMs: 1000 }).tryAcquire();
+    for (let count = 0; count < microtasks; count++) await Promise.resolve();
+    await box.crash(crashing);
+    await box.advance(2000);
+    expect(await survivor.lock(name, { ttlMs: 1000 }).tryAcquire(), `after ${microtasks} microtasks`).toBeDefined();
+  }
+});
+
 test('a handler that outlives the crash of its instance stores nothing', async () => {
   await using box = sandbox({ ioMaxMs: 0 });
   const [a, b] = [box.instance(), box.instance()];
