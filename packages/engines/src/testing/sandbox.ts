@@ -1,3 +1,4 @@
+import type { Random } from '@quorate/env';
 import { ANY, rejects, throws } from '@quorate/patterns/base';
 import type { TypedCoordinator } from '../api/typed-coordinator.ts';
 import { MemoryBackend } from '../backends/memory/memory-engine.ts';
@@ -101,7 +102,11 @@ export function sandbox<Own extends PgliteClient>(
   options: SandboxOptions & { readonly sql: SandboxDatabase<Own> },
 ): Sandbox<TypedCoordinator<PgliteClient | PgClient, Own & PgClient> & Coordinator<PgClient>>;
 export function sandbox(options: AllOptions = {}): Sandbox<unknown> {
-  const parts = partsOf(options);
+  return sandboxOn(partsOf(options));
+}
+
+/** Quorate's own tests pass parts with a seeded random source and a slower backend. */
+export function sandboxOn(parts: InstanceParts): Sandbox<unknown> {
   const { timeline } = parts;
   const instances = new Map<unknown, SandboxInstance>();
   const stopped = new AbortController();
@@ -152,14 +157,14 @@ export function sandbox(options: AllOptions = {}): Sandbox<unknown> {
   return checked(box, METHODS);
 }
 
-function partsOf(options: AllOptions): InstanceParts {
+export function partsOf(options: AllOptions, random: Random = processEnv().random): InstanceParts {
   checkKnown('sandbox', options, OPTIONS);
   const { now = Date.now(), repeat = false, ioMaxMs = 2000 } = options;
   if (typeof repeat !== 'boolean') throw invalid(`repeat must be true or false, not ${shown(repeat)}`);
   checkFrom('ioMaxMs', ioMaxMs, 0);
   const db = options.sql === undefined ? undefined : checkDatabase(options.sql);
   const timeline = new Timeline(checkFrom('now', checkTimeOrMs('now', now), 0));
-  const env = { clock: timeline.clock, timers: timeline, tasks: timeline, random: processEnv().random };
+  const env = { clock: timeline.clock, timers: timeline, tasks: timeline, random };
   const backend = new MemoryBackend(env);
   const sql = db && new SandboxSql(db, env, backend, timeline, ioMaxMs);
   return { timeline, env, repeat, ioMaxMs, backend, sql, network: new LocalNetwork(timeline) };
