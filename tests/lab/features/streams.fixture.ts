@@ -70,6 +70,9 @@ export const STREAMS: Scenarios = {
     expect(dead.lines('block')).toEqual(lines(/^2 \| Stopped/));
     expect((await operator.open('streams', { stream: name, event: '1' })).fact('Version')).toBeUndefined();
     expect((await operator.open('streams', { stream: name, group: 'absent' })).text).toContain('does not exist');
+    const letters = await operator.open('streams', { stream: name, group: 'skips', show: 'dead' });
+    expect((await letters.button('Delete all').click()).status).toBe(200);
+    expect((await outcomes(2))[1]).toContain('Handled or skipped');
     await stream.pause('stops');
     const retry = (await operator.open('streams', { stream: name, group: 'stops' })).button('Retry now', 'bad');
     expect((await retry.click()).message).toContain('The group is paused');

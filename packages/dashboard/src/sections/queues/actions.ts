@@ -21,6 +21,9 @@ import { obstacleOfQueue, whyWaiting } from './waiting.ts';
 const PRIORITY_MAX = 1000;
 const HOUR_MS = 3_600_000;
 const PAGE_JOBS = 1000;
+/** Beyond these limits, a redrive continues in the order in which the jobs have failed. */
+const SORTED_JOBS_MAX = 50_000;
+const SORTED_MS_MAX = 10_000;
 /** A payload can have a mebibyte. */
 const SEARCHED_PAGE_JOBS = 100;
 
@@ -44,6 +47,25 @@ const itemOf = (job: ListedJob): Job => ({ ...job, jobStates: [job.state], seen:
 const jobsOf = (shared: Shared, params: Params): SeenJobs =>
   new SeenJobs(attach(shared, 'dashboard'), queueOf(shared, params).name);
 
+/**
+ * Holds back the dead letters that have a key, and yields them in the order in which they were added. The order in
+ * which they have failed differs from that once one has been redriven.
+ */
+async function* inOrderOfAdding(pages: AsyncIterable<Job[]>, isLatestFirst: boolean): AsyncGenerator<Job[], void> {
+  const deadline = performance.now() + SORTED_MS_MAX;
+  const keyed: Job[] = [];
+  function* sorted(): Generator<Job[], void> {
+    (isLatestFirst ? keyed.reverse() : keyed).sort((a, b) => Number(a.addedAt) - Number(b.addedAt));
+    while (keyed.length > 0) yield keyed.splice(0, PAGE_JOBS);
+  }
+  for await (const page of pages) {
+    keyed.push(...page.filter(({ key }) => key !== undefined));
+    yield page.filter(({ key }) => key === undefined);
+    if (!isLatestFirst && (keyed.length >= SORTED_JOBS_MAX || performance.now() >= deadline)) yield* sorted();
+  }
+  yield* sorted();
+}
+
 const JOBS: Items<Job> = {
   noun: 'job',
   async get(shared, params, id) {
@@ -61,20 +83,20 @@ const JOBS: Items<Job> = {
       ...(isFinished(state) && { finishedUntil, reverse: isOldestFirst && listed.key === undefined }),
       ...(readsPayload ? { limit: SEARCHED_PAGE_JOBS } : { limit: PAGE_JOBS, valueMaxBytes: 0 }),
     };
-    // The dead letters of a key can be listed only latest first.
-    const isReversedHere = isOldestFirst && state === 'dead' && listed.key !== undefined;
-    const pages: Job[][] = [];
-    let cursor: string | undefined;
-    do {
-      const { jobs, next } = await jobsOf(shared, params).list(state, { ...options, cursor });
-      const page = jobs
-        .filter((job) => Number(job.addedAt) <= asOfMs && test(job))
-        .map((job) => itemOf({ ...job, data: null, result: undefined }));
-      if (isReversedHere) pages.unshift(page.reverse());
-      else yield page;
-      cursor = next;
-    } while (cursor !== undefined);
-    yield* pages;
+    async function* pages(): AsyncGenerator<Job[], void> {
+      let cursor: string | undefined;
+      do {
+        const { jobs, next } = await jobsOf(shared, params).list(state, { ...options, cursor });
+        yield jobs
+          .filter((job) => Number(job.addedAt) <= asOfMs && test(job))
+          .map((job) =>
+            itemOf({ ...job, data: null, result: undefined, errors: [], errorDetails: undefined, log: [] }),
+          );
+        cursor = next;
+      } while (cursor !== undefined);
+    }
+    // The dead letters of one key can be listed only latest first.
+    yield* isOldestFirst && state === 'dead' ? inOrderOfAdding(pages(), listed.key !== undefined) : pages();
   },
 };
 

@@ -94,12 +94,30 @@ async function outcomeOf(subject: Subject): Promise<Outcome> {
   if (effects.found.length === 0 && event.position < (group.startPosition ?? 0))
     return {
       state: badge('Before its start', 'warning'),
-      details: [`The group was started at position ${group.startPosition}, or moved there.`],
+      details: [
+        `The group starts at position ${group.startPosition}. If a seek has moved it there, it may have handled this event before.`,
+      ],
+    };
+  if (effects.found.length === 0 && (await mayHaveBeenSkipped(subject)))
+    return {
+      state: badge('Handled or skipped', 'neutral'),
+      details: [
+        'Its partition has had a failure since. If that was this event, its dead letter has been deleted.',
+        ...(effects.none === undefined ? [] : [effects.none]),
+      ],
     };
   return {
     state: badge('Handled', 'good'),
     details: effects.found.length > 0 || effects.none === undefined ? effects.found : [effects.none],
   };
+}
+
+/** A partition keeps the time of its last failure, and dead letters are deleted oldest first. */
+async function mayHaveBeenSkipped({ stream, group, event }: Subject): Promise<boolean> {
+  const { errorAt } = group.partitions[event.partition]!;
+  if (errorAt === undefined || errorAt < event.time) return false;
+  const [oldest] = (await stream.deadLetters(group.name).browse({ limit: 1 })).events;
+  return oldest?.failure === undefined || (oldest.position > 1 && oldest.failure.position > event.position);
 }
 
 /** A dead letter has the key of its event, and is appended after it. */
