@@ -30,7 +30,8 @@ const node = await startNode({
   logLevel: 'warn',
 });
 // After a disk failure or a removal, the node serves nothing.
-void Promise.race([node.fatal, node.removed]).then(() => process.exit(1));
+void node.fatal.then(() => process.exit(1));
+void node.removed.then(() => process.exit(0));
 
 const root = await node.client({ user: 'root', password: process.env.ROOT_PASSWORD });
 await enableAuthentication(root, { root: process.env.ROOT_PASSWORD, app: process.env.APP_PASSWORD });

@@ -39,7 +39,7 @@ function sharedOf(opened: Opened, options: Options): Coordinator {
     if (value !== undefined && value !== (opened.options[name] ?? DEFAULTS[name]))
       throw new EngineError(
         'invalid-argument',
-        `node.shared() was first called without this ${name}: pass it to that call, or create another coordinator with quorate(await node.client(), options)`,
+        `node.shared() was first called without this ${name}: pass the same value to both calls, omit it here, or create another coordinator with quorate(await node.client(), options)`,
       );
   return opened.shared;
 }

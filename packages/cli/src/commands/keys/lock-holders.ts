@@ -1,4 +1,4 @@
-import { type Client, exactLeaseId, type KeyValue, toText } from '@quorate/cluster/client';
+import { type Client, CoreError, exactLeaseId, type KeyValue, toText } from '@quorate/cluster/client';
 import { isWaitQueueKey } from '@quorate/cluster/core';
 import { print } from '../support/with-client.ts';
 import { applicationLock, coordinatorOn, type LockFlags } from './application-lock.ts';
@@ -14,14 +14,23 @@ export async function showHolders(
   signal: AbortSignal,
 ): Promise<number> {
   await using shared = await coordinatorOn(client, flags);
-  const ofEtcd = await placesUnder(client, `${name}/`, signal);
+  let denial: unknown;
+  // A user may have access to only one of the two locks.
+  const readable = (prefix: string): Promise<KeyValue[]> =>
+    placesUnder(client, prefix, signal).catch((error: unknown) => {
+      if (!(error instanceof CoreError && error.code === 'permission-denied')) throw error;
+      denial = error;
+      return [];
+    });
+  const ofEtcd = await readable(`${name}/`);
   const ofApplication =
     applicationLock(shared, name, flags) === undefined
       ? []
-      : await placesUnder(client, `${flags.prefix}/lock/${encodeURIComponent(name)}/`, signal);
+      : await readable(`${flags.prefix}/lock/${encodeURIComponent(name)}/`);
   const queues = [ofEtcd.filter(({ key, lease }) => isWaitQueueKey(`${name}/`, toText(key), lease)), ofApplication];
   const holders = queues.flatMap((places) => places[0] ?? []);
   if (holders.length === 0) {
+    if (denial !== undefined) throw denial;
     print('the lock is not held');
     return 1;
   }
