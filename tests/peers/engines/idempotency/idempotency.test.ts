@@ -200,7 +200,7 @@ describe.each(Object.entries(frameworks))('idempotency with %s', (_name, serve) 
     const { records } = shared.backend;
     const { put } = records;
     records.put = async (...parameters) => {
-      if (Buffer.from(parameters[1]!).includes('201'))
+      if (Buffer.from(parameters[1]!).includes(':201,'))
         throw new EngineError('refused', 'request is too large', { reason: 'too-large' });
       return put.apply(records, parameters);
     };
