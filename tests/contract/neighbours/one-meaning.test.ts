@@ -101,7 +101,8 @@ const TRIGGER: Reader = {
 };
 
 async function readsOf({ run }: Reader, schema: QueueSchema<Fields, Fields>): Promise<unknown[]> {
-  await using box = sandbox({ ioMaxMs: 0, repeat: true });
+  // A schedule's times are multiples of its interval, and exactly one must fall into the test.
+  await using box = sandbox({ ioMaxMs: 0, repeat: true, now: 1_800_000_001_000 });
   const reads: unknown[] = [];
   await run(box.instance({ codec: encrypting(), onWarning() {} }), schema, (value) => reads.push(value));
   await box.advance(150_000);
