@@ -14,8 +14,8 @@ export const SMALL_BYTES = 1024;
 const REWRITABLE = /^(?:actors\/[^/]+\/(?:directory$|process\/)|schedule\/)/;
 
 /**
- * Records that existing work creates: the invalidations of cached values, the replies, event waits and triggers of runs,
- * and the marks with which failed runs are kept or deleted.
+ * Records that existing work creates: the invalidations of cached values, the replies, event waits and triggers of
+ * runs, and the marks with which failed runs are kept or deleted.
  */
 export const CONTINUING_PREFIXES: readonly string[] = [
   'cache//',

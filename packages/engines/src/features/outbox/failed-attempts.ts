@@ -90,7 +90,8 @@ export class FailedAttempts<Tx> {
     while (this.#isChanged && !this.#lease.hasEnded) {
       const isLast = signal.aborted;
       this.#isChanged = false;
-      // Only the lease holder writes, so a conflict means that the revision was unknown. The response has the right one.
+      // Only the lease holder writes, so a conflict means that the revision was unknown. The response has the right
+      // one.
       const isStored = await this.#put()
         .then((stored) => stored || this.#put())
         .catch(() => false);

@@ -102,7 +102,9 @@ export interface StreamBlockOptions {
 
 /** Options of {@link Stream.seek}. */
 export interface StreamSeekOptions {
-  /** Confirms a seek that replays events in some partitions, and passes over unhandled ones in others. Default false. */
+  /**
+   * Confirms a seek that replays events in some partitions, and passes over unhandled ones in others. Default false.
+   */
   readonly skipUnhandled?: boolean | undefined;
 }
 

@@ -72,8 +72,8 @@ function apartFromTwins(jobs: readonly RequestedJob[]): RequestedJob[][] {
 }
 
 /**
- * Whether an event's job may replace `existing`, as `add()` replaces a cancelled job. A job that was cancelled after the
- * event may stem from an earlier delivery of that event, and must stay cancelled.
+ * Whether an event's job may replace `existing`, as `add()` replaces a cancelled job. A job that was cancelled after
+ * the event may stem from an earlier delivery of that event, and must stay cancelled.
  */
 function mayReplace(existing: StoredQueueJob | undefined, { event }: Cause): boolean {
   // A running job does not show whether its cancellation has been requested. The store replaces it only if so.

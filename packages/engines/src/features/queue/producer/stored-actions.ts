@@ -74,7 +74,9 @@ export interface StoredAction<Action> {
 /** One try of a stored action. */
 export interface ActionTry<Action> extends Pick<StoredAction<Action>, 'action' | 'isEarly'> {
   readonly cause: Cause;
-  /** Set if an operator has redriven the action. It then has the outcome of a direct call, whatever its event's time. */
+  /**
+   * Set if an operator has redriven the action. It then has the outcome of a direct call, whatever its event's time.
+   */
   readonly isRedriven: boolean;
 }
 

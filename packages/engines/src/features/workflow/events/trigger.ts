@@ -1,6 +1,6 @@
 /**
- * Implements `workflow.on()`. It applies the actions of a batch in order, and stores those that are refused or have come
- * before their run.
+ * Implements `workflow.on()`. It applies the actions of a batch in order, and stores those that are refused or have
+ * come before their run.
  */
 
 import { Batcher } from '@quorate/env/async';
