@@ -193,3 +193,14 @@ test('a function that recurses endlessly is stuck, and affects neither the proce
     await expect(trees.result('cyclic')).rejects.toThrow('is stuck: the function recurses so deeply');
     expect(await trees.result('finite')).toBe(true);
   }));
+
+test('a step that returns a failed Response uses its attempts', () =>
+  simulated(async ({ shared }) => {
+    let attempts = 0;
+    const send = (): Response => new Response(`${++attempts}`, { status: 404 });
+    const hooks = shared.workflow('hooks', (wf) => wf.step('send', send, { attemptsMax: 2 }));
+    hooks.work();
+    await hooks.start('1');
+    await expect(hooks.result('1')).rejects.toMatchObject({ reason: 'run-failed', cause: { name: 'EngineError' } });
+    expect(attempts).toBe(2);
+  }));

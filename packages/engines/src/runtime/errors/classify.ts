@@ -20,12 +20,15 @@ export const isOutage = (error: unknown): error is EngineError =>
 /** Whether a request failed because of a burst or a full pool in this process, which says nothing about the server. */
 export const isOverload = (error: unknown): boolean => isOutage(error) && error.reason === 'overloaded';
 
+/** The application's work has returned a `Response` with a failure status. */
+export class FailedResponse extends EngineError {}
+
 /**
- * Whether the application's work has failed because the backend is full or unreachable. A wait that has timed out, and
- * a discovered service that is down, are not the backend's fault.
+ * Whether the application's work has failed because the backend is full or unreachable. A wait that has timed out, a
+ * failed response and a discovered service that is down are not the backend's fault.
  */
 export function isBackendDown(error: unknown): boolean {
-  if (!isInstance(EngineError, error)) return false;
+  if (!isInstance(EngineError, error) || error instanceof FailedResponse) return false;
   const { code, reason } = error;
   if (code === 'unavailable') return reason !== 'no-instances' && reason !== 'circuit-open';
   return reason === 'no-space' || (code === 'timed-out' && (reason === 'no-response' || reason === 'overloaded'));

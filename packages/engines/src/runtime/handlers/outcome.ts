@@ -5,6 +5,7 @@
 import { fieldOf } from '@quorate/patterns/base';
 import { retryAfterMs } from '@quorate/patterns/resilience';
 import type { EngineEnv } from '../async/time.ts';
+import { FailedResponse } from '../errors/classify.ts';
 import { EngineError } from '../errors/engine-error.ts';
 
 /**
@@ -80,7 +81,7 @@ const isFailedResponse = (value: unknown): value is FetchResponse => isResponse(
 function responseError({ clock }: EngineEnv, what: string, response: FetchResponse): EngineError {
   const delayMs = retryAfterMs(response, () => clock.wall());
   const details = delayMs === undefined ? {} : { retryAfterMs: delayMs };
-  return new EngineError('unavailable', `${what} returned a Response with status ${response.status}`, details);
+  return new FailedResponse('unavailable', `${what} returned a Response with status ${response.status}`, details);
 }
 
 /**
