@@ -98,8 +98,8 @@ export interface WorkflowRedrive {
   /** The calls that must not be taken for their earlier executions get this number. */
   readonly epoch: number;
   /**
-   * `cut` is the number of entries that are replayed, and `actions` has a letter for each call that says what becomes of
-   * it. `spent` has the indexes of the calls whose signal or event the run does not get again.
+   * `cut` is the number of entries that are replayed, and `actions` has a letter for each call that says what becomes
+   * of it. `spent` has the indexes of the calls whose signal or event the run does not get again.
    */
   readonly plan?: { readonly cut: number; readonly actions: string; readonly spent?: readonly number[] } | undefined;
   /** In place of a plan, earlier releases have stored the call that had failed, and the first that was rewound. */

@@ -8,7 +8,9 @@ export class Patches {
   /** The patches whose entries the replay has reached. */
   readonly #passed: string[] = [];
 
-  /** A patch that the replay has passed although the function has never asked for it. Newer code may have written it. */
+  /**
+   * A patch that the replay has passed although the function has never asked for it. Newer code may have written it.
+   */
   get unknown(): string | undefined {
     return this.#passed.findLast((name) => !this.#asked.has(name));
   }

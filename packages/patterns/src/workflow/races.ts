@@ -98,7 +98,8 @@ export class UnseenRaces<E> {
   /**
    * Call this for a promise that is passed to a race, and is not that of a call.
    *
-   * @param isRace False for a member of `Promise.all`. It can lose, but its end does not show that the function goes on.
+   * @param isRace False for a member of `Promise.all`. It can lose, but its end does not show that the function goes
+   * on.
    */
   addRacer(isRace: boolean = true): WorkflowRacer {
     let { turn } = this.#calls;

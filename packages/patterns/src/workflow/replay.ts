@@ -245,7 +245,9 @@ export class WorkflowReplay<E = unknown> {
     this.#ending.cancelAll();
   }
 
-  /** Returns the defect of a function that returns in the turn in which it has asked for work, which would never run. */
+  /**
+   * Returns the defect of a function that returns in the turn in which it has asked for work, which would never run.
+   */
   #unawaited(): WorkflowDefect<E> | undefined {
     const call = this.#calls.open.values().find((each) => each.turn === this.#calls.turn && isNeededWork(each));
     if (call === undefined) return undefined;

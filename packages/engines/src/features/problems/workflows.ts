@@ -91,10 +91,12 @@ async function failures(
   const count = failed + missed.length;
   const [latest] = failed === 0 ? missed : (await findPage(store, { ...query, isByFinish: true }, 1)).jobs;
   const error = latest && summaryOf(store.context.values, store.workflow, latest).error;
+  // Those runs are listed as cancelled, so the message says where to look.
+  const note = missed.length === 0 ? '' : ` (${missed.length} cancelled by a deadline)`;
   const symptoms =
     completedMs < recentMs
-      ? symptom('error', 'failed', count, ['failed run', 'and no recent success'], error)
-      : symptom('warning', 'failed', count, ['failed run', 'in the last hour'], error);
+      ? symptom('error', 'failed', count, ['failed run', `and no recent success${note}`], error)
+      : symptom('warning', 'failed', count, ['failed run', `in the last hour${note}`], error);
   return symptoms.map((each) => ({ ...each, since }));
 }
 

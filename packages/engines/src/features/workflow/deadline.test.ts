@@ -36,7 +36,9 @@ test('a missed deadline is a problem although its worker crashes before it has w
   await box.advance(1000);
   await box.crash(worker);
   const { admin, backend } = box.instance();
-  expect(await admin.problems()).toMatchObject([{ name: 'orders', kind: 'failed', count: 1 }]);
+  await box.advance(3 * 3_600_000);
+  const message = '1 failed run and no recent success (1 cancelled by a deadline)';
+  expect(await admin.problems()).toMatchObject([{ name: 'orders', kind: 'failed', count: 1, message }]);
   const [job] = (await backend.queues!.list('workflow/orders', 'cancelled', 1)).jobs;
   expect(JSON.parse(job!.result!)).toMatchObject({ state: 'cancelled', hasMissedDeadline: true });
 });

@@ -127,7 +127,8 @@ export interface WorkflowStepInfo {
   readonly child: { readonly workflow: string; readonly id: string } | undefined;
   /**
    * For a `waitFor`: the stream and key that it waits for, and the position of the event that it has received. While it
-   * waits, `passedOver` is the position of a match that it has skipped, because a call with another name had received it.
+   * waits, `passedOver` is the position of a match that it has skipped, because a call with another name had received
+   * it.
    */
   readonly event?: {
     readonly stream: string;

@@ -257,7 +257,8 @@ export interface WorkflowScope<Tx = never, S = WorkflowSignals, In = unknown> {
   /**
    * Waits for the first event in `stream` that has `options.key` and passes `options.when`. Every event since the run
    * was started or triggered counts, even one from before this call. It skips the events that the run had received
-   * before this call. Only calls with different names that wait at the same time can get the same event. The run uses no worker while it waits.
+   * before this call. Only calls with different names that wait at the same time can get the same event. The run uses
+   * no worker while it waits.
    *
    * @example
    * const event = await wf.waitFor('delivery', parcels, { key: tracking, when: ({ body }) => body.delivered });

@@ -36,8 +36,9 @@ export interface SearchNote {
 /** Which events the `waitFor` calls of earlier generations have received, so that no event is received twice. */
 export interface RememberedEvents {
   /**
-   * One item for each combination of call name, stream and key, and one for each stream and key. `digest` identifies the combination. The other elements
-   * are the fields of `Topic` in events/topic.ts, except that `taken` lists only positions above `floor`.
+   * One item for each combination of call name, stream and key, and one for each stream and key. `digest` identifies
+   * the combination. The other elements are the fields of `Topic` in events/topic.ts, except that `taken` lists only
+   * positions above `floor`.
    */
   readonly topics: readonly (readonly [
     digest: string,

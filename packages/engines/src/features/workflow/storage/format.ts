@@ -268,8 +268,8 @@ export interface RunData {
   /** Set if the run has a `key` whose runs execute one at a time. */
   readonly isOrdered?: true | undefined;
   /**
-   * Set if a `waitFor` skips the events that calls with other names had received before it. Earlier releases omitted it,
-   * and their runs skip only the events of calls with the same name.
+   * Set if a `waitFor` skips the events that calls with other names had received before it. Earlier releases omitted
+   * it, and their runs skip only the events of calls with the same name.
    */
   readonly eventsOnce?: true | undefined;
   /** The run's tags, omitted if it has none. */

@@ -1,7 +1,7 @@
 /**
- * Wraps `Promise.race`, `Promise.any` and `Promise.all`, to see which promises workflow code passes to them. There is no
- * other way to learn that an async function has lost a race, or was left when `Promise.all` rejected. The wrappers exist only during turns, and pass the same promises on to
- * the built-in functions.
+ * Wraps `Promise.race`, `Promise.any` and `Promise.all`, to see which promises workflow code passes to them. There is
+ * no other way to learn that an async function has lost a race, or was left when `Promise.all` rejected. The wrappers
+ * exist only during turns, and pass the same promises on to the built-in functions.
  */
 import type { AsyncLocalStorage } from 'node:async_hooks';
 import type { WorkflowReplay } from '@quorate/patterns/workflow';
