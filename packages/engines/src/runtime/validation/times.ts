@@ -1,6 +1,6 @@
 /** Validates the points in time and the delays that calls accept. */
 import { invalid, shown } from '../errors/engine-error.ts';
-import { checkFrom, clampDuration } from './arguments.ts';
+import { clampDuration } from './arguments.ts';
 
 /** A `Date`, a `Temporal.Instant` or a `Temporal.ZonedDateTime`. */
 export type PointInTime = Date | { readonly epochMilliseconds: number };
@@ -31,5 +31,7 @@ export const checkTimeOrMs = (what: string, time: PointInTime | number): number 
   checkTime(what, typeof time === 'number' ? new Date(time) : time, 'milliseconds since 1970, or ');
 
 /** Validates a delay. A negative one counts as 0, because it usually comes from a time that has just passed. */
-export const checkDelay = (what: string, ms: number): number =>
-  typeof ms === 'number' && ms < 0 ? 0 : clampDuration(checkFrom(what, ms, 0));
+export function checkDelay(what: string, ms: number): number {
+  if (typeof ms === 'number' && ms < Number.POSITIVE_INFINITY) return clampDuration(Math.max(0, ms));
+  throw invalid(`${what} must be a finite number, not ${shown(ms)}`);
+}
