@@ -5,7 +5,7 @@ import { operationsMutants } from './operations-mutants.ts';
 
 const SEEDS = 20;
 /** Runs without procedures are much shorter. */
-const SEEDS_WITHOUT_PROCEDURES = 200;
+const SEEDS_WITHOUT_PROCEDURES = 500;
 const PROGRAM = `
 const { OperationsRun } = await import('@quorate/scenarios/operations');
 let found = [];

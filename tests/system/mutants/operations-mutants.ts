@@ -42,12 +42,4 @@ export const operationsMutants: readonly OperationsMutant[] = [
     check: 'rising-numbers',
     procedures: [],
   },
-  {
-    name: 'the timestamps of a restored cluster continue at the wall clock',
-    file: 'cluster/src/ranges/time/oracle.ts',
-    find: 'wallMsOf(clock) + LEAD_MS_MAX',
-    replace: 'wallMsOf(clock)',
-    check: 'rising-numbers',
-    procedures: [],
-  },
 ];

@@ -258,6 +258,7 @@ export class RunningNode implements CoreNode {
       core: this.#service,
       rollCall: this.#rollCall,
       isCoreCurrent: () => this.#service.isCurrent,
+      isCoreRestored: () => machine.hasOpenGap || machine.revisionGaps.length > 0,
       epochRecord: (name) => machine.epochRecord(name),
       mayDrawHistory: () => group.history > INHERITED_HISTORY || machine.commonVersion >= HISTORIES_SINCE,
       config: this.#config.ranges ?? {},

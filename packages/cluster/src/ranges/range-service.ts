@@ -69,6 +69,7 @@ export interface RangeServiceParts extends ReplicaStorageParts, CoreAccess {
   readonly transport: PeerTransport & { isReachable(peer: NodeId): boolean };
   readonly rollCall: RollCall;
   readonly isCoreCurrent: () => boolean;
+  readonly isCoreRestored: () => boolean;
 }
 
 export class RangeService {

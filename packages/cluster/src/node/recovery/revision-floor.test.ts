@@ -41,6 +41,23 @@ test('tokens and versionstamps rise after each restore of one backup and after a
   });
 });
 
+test('versionstamps rise after a restore of a backup without the transactional store', async () => {
+  const cluster = new SimCluster({ nodes: 1 });
+  await cluster.run(async (app) => {
+    const backup = await backUp(app);
+    const write = async (): Promise<string> => {
+      await using client = await app.connect(PATIENT);
+      return (await client.kv().set(['key'], 1)).versionstamp;
+    };
+    await write();
+    kill(cluster);
+    start(cluster, cluster.names);
+    const before = await write();
+    await restore(app, backup);
+    expect([await write(), before].toSorted()[0]).toBe(before);
+  });
+});
+
 test('history keeps its revisions, and only reads and watches from inside the gap are compacted', async () => {
   // The second start loads the gap from a snapshot.
   const cluster = new SimCluster({ nodes: 1, config: { raft: { snapshotEntries: 3 } } });

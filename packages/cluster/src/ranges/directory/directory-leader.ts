@@ -72,6 +72,8 @@ export interface DirectoryLeaderParts {
   readonly leadership: Leadership;
   readonly machine: DirectoryMachine;
   readonly membership: Membership;
+  /** Whether the cluster was restored or recovered, and has not compacted its history since. */
+  readonly isCoreRestored: () => boolean;
   readonly peers: Peers;
   readonly rollCall: RollCall;
   readonly router: Router;
@@ -100,8 +102,9 @@ export class DirectoryLeader {
     this.#parts = parts;
     this.#jobs = new Jobs(parts.spawn);
     const persist = (boundMs: number): Promise<boolean> => machine.propose(leadership, { boundMs });
-    const isUnchanged = !machine.hasApplied && leadership.group.status.snapshotIndex === FOUNDING_INDEX;
-    const isRestored = isUnchanged && machine.directory !== undefined;
+    // The old cluster has issued timestamps even if its backup lacks this store.
+    const isFirst = !machine.hasApplied && leadership.group.status.snapshotIndex <= FOUNDING_INDEX;
+    const isRestored = isFirst && parts.isCoreRestored();
     this.#firstBoundMs = Math.max(machine.boundMs, isRestored ? boundAfterRestore(env.clock) : 0);
     this.#oracle = new Oracle({ clock: env.clock, leadership, boundMs: this.#firstBoundMs, persist });
     this.#horizon = new Horizon(env.clock, parts.settings.retentionMs);
