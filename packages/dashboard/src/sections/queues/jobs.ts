@@ -99,7 +99,8 @@ async function findJobs(
   const valueMaxBytes = readsPayload ? undefined : LISTED_VALUE_MAX_BYTES;
   if (test === undefined) {
     const { jobs, next } = await queue.list(state, { ...filter, limit: PAGE_ROWS, cursor, valueMaxBytes });
-    return { jobs, footer: cursorFooter(next) };
+    const isPartial = listed.errorGroup !== undefined && next !== undefined && jobs.length < PAGE_ROWS;
+    return { jobs, footer: isPartial ? searchFooter('a part of the jobs', next) : cursorFooter(next) };
   }
   // A whole id is found in any state, and however many jobs there are.
   const exact = search && Buffer.byteLength(search) <= ID_MAX_BYTES ? await queue.get(search) : undefined;

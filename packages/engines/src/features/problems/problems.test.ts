@@ -189,3 +189,14 @@ test('a run that is stuck in a compensation is reported with the text of its err
   const { error } = (await passing(orders.get('a')))!;
   expect(await passing(shared.admin.problems())).toMatchObject([{ kind: 'stuck', error }]);
 });
+
+test('dead letters and failed runs are reported with the cause of their error', async () => {
+  const query = async (): Promise<never> => {
+    throw Object.assign(new Error('Failed query', { cause: new Error('deadlock') }), { retryable: false });
+  };
+  const orders = shared.workflow('orders', query);
+  orders.work();
+  shared.queue('mail').work(query);
+  await passing(Promise.all([orders.start('a'), shared.queue('mail').add(0)]), 1000);
+  expect(await passing(shared.admin.problems())).toMatchObject([{ error: 'deadlock' }, { error: 'deadlock' }]);
+});

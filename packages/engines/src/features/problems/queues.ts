@@ -4,10 +4,11 @@ import { readEach } from '../../runtime/async/read-each.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import { isInternalQueue } from '../inspection/internal-names.ts';
 import { listQueues, type QueueStatus } from '../inspection/queues.ts';
+import { lastErrorOf } from '../queue/management/failed-jobs.ts';
 import { keyHolders } from '../queue/management/keyed-jobs.ts';
 import { ACTIONS_PREFIX } from '../queue/producer/stored-actions.ts';
 import { queueStoreOf } from '../queue-jobs/store.ts';
-import { patternOf } from '../stats/error-groups.ts';
+import { errorGroupOf, rootCauseOf } from '../stats/error-groups.ts';
 import { QUEUE_PREFIX, stuckOf } from '../workflow/storage/format.ts';
 import { activeNames, discardedFailures, largerOf, retries } from './attempts.ts';
 import {
@@ -92,11 +93,12 @@ function holdersOf({ context, timeoutMs }: Inspection, name: string): Promise<St
 const deadOf = async (inspection: Inspection, { name, dead }: QueueStatus): Promise<readonly StoredQueueJob[]> =>
   dead === 0 ? [] : firstJobs(inspection, name, 'dead', ERRORS_SAMPLE);
 
-/** Returns the latest error of the group that most of these jobs have. */
+/** Returns the cause of the latest error of the group that most of these jobs have. */
 function commonError({ context }: Inspection, jobs: readonly StoredQueueJob[]): string | undefined {
-  const errors = jobs.flatMap(({ error }) => context.values.inspectText(error) ?? []);
-  const groups = [...Map.groupBy(errors, patternOf).values()];
-  return groups.sort((a, b) => b.length - a.length)[0]?.[0];
+  const errors = jobs.flatMap((job) => lastErrorOf(context.values, job) ?? []);
+  const groups = [...Map.groupBy(errors, (error) => errorGroupOf(error).id).values()];
+  const latest = groups.sort((a, b) => b.length - a.length)[0]?.[0];
+  return latest && rootCauseOf(latest).message;
 }
 
 const hasWorker = async (inspection: Inspection, queue: string): Promise<boolean> =>

@@ -2,6 +2,7 @@ import type { StoredQueueJob } from '../../ports/queue-store.ts';
 import { readEach } from '../../runtime/async/read-each.ts';
 import type { QueueStatus } from '../inspection/queues.ts';
 import { ACTIONS_PREFIX } from '../queue/producer/stored-actions.ts';
+import { rootCauseOf } from '../stats/error-groups.ts';
 import { queryOf } from '../workflow/finding/filter.ts';
 import { countAll, countRuns, findPage } from '../workflow/finding/queries.ts';
 import { search } from '../workflow/finding/search.ts';
@@ -90,7 +91,8 @@ async function failures(
   const missed = kept.cancelled === 0 ? [] : await missedDeadlines(store, since);
   const count = failed + missed.length;
   const [latest] = failed === 0 ? missed : (await findPage(store, { ...query, isByFinish: true }, 1)).jobs;
-  const error = latest && summaryOf(store.context.values, store.workflow, latest).error;
+  const details = latest && summaryOf(store.context.values, store.workflow, latest).errorDetails;
+  const error = details && rootCauseOf(details).message;
   // Those runs are listed as cancelled, so the message says where to look.
   const note = missed.length === 0 ? '' : ` (${missed.length} cancelled by a deadline)`;
   const symptoms =

@@ -232,7 +232,8 @@ export interface QueueListFilter {
   readonly dedupeKey?: string;
   /**
    * Only the jobs whose last error is in this group: an `id` from the `errors` of `stats()`. Completed and cancelled
-   * jobs are in no group. Errors have no index, so the other jobs of the state are read too.
+   * jobs are in no group. Errors have no index, so the other jobs of the state are read too. A page ends after about
+   * 5,000 of them even if it is empty, so follow `next` until it is undefined.
    */
   readonly errorGroup?: string;
   /** Only the jobs that have finished at this time or later. The state must be `completed`, `dead` or `cancelled`. */

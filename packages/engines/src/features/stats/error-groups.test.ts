@@ -33,6 +33,8 @@ test.each([
   ['no route to amqp://app:123/cret@db.example', 'no route to amqp://*'],
   ['no route to https://example.com?token=secret', 'no route to https://example.com/*'],
   ['no route to https://secr…', 'no route to …'],
+  ['no route to http://10.0.0.1:8001/hooks', 'no route to http://*'],
+  ['no user `ann` for Bearer secret', 'no user * for Bearer *'],
   ['cannot connect with user=app password=secret', 'cannot connect with user=* password=*'],
 ])('the pattern of "%s" is "%s"', (message, pattern) => {
   expect(patternOf(message)).toBe(pattern);
@@ -45,6 +47,8 @@ test.each([
   [new TypeError('fetch failed', { cause: refused }), 'Error [ECONNREFUSED]: connect ECONNREFUSED *'],
   [new AggregateError([refused], ''), 'Error [ECONNREFUSED]: connect ECONNREFUSED *'],
   [new Error('query of Ann', { cause: duplicate }), 'Error [23505, constraint users_pkey]: violates *'],
+  [failure('no host acme.example.com', { code: 'ENOTFOUND' }), 'Error [ENOTFOUND]: no host *'],
+  [new Error('failed', { cause: 'timeout' }), 'failed: timeout'],
   [failure('failed with 429', { statusCode: 429 }), 'Error [status 429]: failed with *'],
   [failure('declined', { status: 'the card of Ann has expired' }), 'declined'],
   [new RangeError('declined', { cause: { status: 402, user: 'Ann' } }), 'RangeError [status 402]: declined'],

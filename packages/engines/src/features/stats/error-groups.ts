@@ -20,14 +20,16 @@ const IDENTIFIER = /^[\w.:/-]{1,100}$/;
 
 /** The status of a response tells errors apart, unlike other numbers. */
 const STATUS = String.raw`(?<status>\b(?:HTTP|status(?: code)?|responded(?: with)?)[ :=]{1,2}[1-5]\d\d\b)`;
-const QUOTED = String.raw`"[^"]*(?:"|$)|(?<![\p{L}\p{N}])'[^']*(?:'|$)`;
+const QUOTED = String.raw`"[^"]*(?:"|$)|(?<![\p{L}\p{N}])'[^']*(?:'|$)|\x60[^\x60]*(?:\x60|$)`;
 const URL_TEXT = String.raw`(?<![\w+.-])(?<scheme>[a-z][\w+.-]*://)(?<rest>\S*)`;
 const FILE_PATH = String.raw`(?<![^\s(=])(?:[a-z]:\\|\.{0,2}/)\S+`;
-const ASSIGNED = String.raw`(?<=[\p{L})]=)\S+`;
+const ASSIGNED = String.raw`(?<=[\p{L})]=|\bBearer )\S+`;
 const EMAIL = String.raw`(?<![\p{L}\p{N}_.+-])[\p{L}\p{N}_.+-]+@[\p{L}\p{N}_.-]*[\p{L}\p{N}]`;
 /** A word with a digit, such as a number, a time, an address or most ids. */
 const NUMBERED = String.raw`(?<![\p{L}_])(?:[\p{L}_]+-){0,8}[\p{L}_]*\d[\p{L}\p{N}_]*(?:[-.:+][\p{L}\p{N}_]+)*`;
 const VARIABLE = new RegExp([STATUS, QUOTED, URL_TEXT, FILE_PATH, ASSIGNED, EMAIL, NUMBERED].join('|'), 'giu');
+/** Such as the name of a host. */
+const DOTTED = /(?<![\w.-])[\w-]+(?:\.[\w-]+)+/g;
 /** What follows the scheme of a URL. It does not match if a password contains a character that ends the host. */
 const HOST = /^(?:[^/?#]*@)?(?<host>[\w.-]+|\[[\da-f:]+\])(?<port>:\d+)?(?<tail>[/?#].*|[.,:;)]*)$/i;
 
@@ -47,6 +49,7 @@ function urlPattern(rest: string): string {
   const { host, port = '', tail = '' } = HOST.exec(rest)?.groups ?? {};
   // The `@` may end a password, and then the host and the port are really the user and the start of that password.
   if (host === undefined || tail.includes('@')) return '*';
+  if (!/^[\w.-]*[a-z]/i.test(host)) return '*';
   return host + port + (/^[/?#]/.test(tail) ? '/*' : tail);
 }
 
@@ -72,16 +75,25 @@ function factsOf({ code, fields }: ErrorDetails): ErrorCause['facts'] {
   );
 }
 
+const innerOf = ({ cause, errors }: ErrorDetails): ErrorDetails | undefined => cause ?? errors?.[0];
+
+/** Returns the innermost cause that is an error. If that has a text as its cause, the text completes its message. */
+export function rootCauseOf(error: ErrorDetails): ErrorDetails {
+  const inner = innerOf(error);
+  if (inner === undefined) return error;
+  if (inner.code !== undefined || /^\s+at /m.test(inner.stack ?? '')) return rootCauseOf(inner);
+  // A cause can also be data, such as the invalid input. That would not say what has failed.
+  const isText = !/^[[{]/.test(inner.message) && !error.message.includes(inner.message);
+  return isText ? { ...error, message: `${error.message}: ${inner.message}` } : error;
+}
+
 function causeOf(error: ErrorDetails): ErrorCause {
-  const inner = error.cause ?? error.errors?.[0];
-  // A cause can also be data, such as a response or the invalid input. Its text would not say what has failed.
-  const isError = inner !== undefined && (inner.code !== undefined || /^\s+at /m.test(inner.stack ?? ''));
-  if (isError) return causeOf(inner);
-  return {
-    name: error.name,
-    facts: { ...(inner && factsOf(inner)), ...factsOf(error) },
-    message: patternOf(error.message),
-  };
+  const root = rootCauseOf(error);
+  const data = innerOf(root);
+  const facts = { ...(data && factsOf(data)), ...factsOf(root) };
+  const pattern = patternOf(root.message);
+  // A code names the cause, whichever of many hosts has failed.
+  return { name: root.name, facts, message: facts.code === undefined ? pattern : pattern.replace(DOTTED, '*') };
 }
 
 function suffixOf(facts: ErrorCause['facts']): string {

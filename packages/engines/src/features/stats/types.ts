@@ -111,7 +111,7 @@ export interface StatsError {
   readonly facts: Readonly<Partial<Record<'code' | 'status' | 'constraint', string | number>>>;
   /**
    * The message, with `*` for numbers, ids, quoted or assigned values, email addresses and paths. Of a URL, only the
-   * host is left. A number after `HTTP` or `status` stays.
+   * host is left, and with a `code` not even that. A number after `HTTP` or `status` stays.
    */
   readonly message: string;
   /** The step or consumer group in which it has last occurred. */

@@ -14,14 +14,14 @@ export interface DecodingTarget extends Target {
 }
 
 const GROWTH = 4;
-/** A page that has some jobs ends after reading this many, or once their payloads and results have this length. */
-const SCANNED_MAX = 10_000;
+/** A page ends after reading this many jobs, or once their payloads and results have this length. */
+const SCANNED_MAX = 5000;
 const PAGE_MAX_LENGTH = 16 * 2 ** 20;
 
 /** The error of a completed or cancelled job needs no attention any more, so such a job is in no group. */
 export const canFail = (state: QueueJobState): boolean => KEYED_STATES.includes(state);
 
-function lastErrorOf(values: Values, { error, options }: StoredQueueJob): ErrorDetails | undefined {
+export function lastErrorOf(values: Values, { error, options }: StoredQueueJob): ErrorDetails | undefined {
   if (error === undefined) return undefined;
   return historyIn(values, options).errors?.at(-1)?.error ?? { name: 'Error', message: values.inspectText(error) };
 }
@@ -30,7 +30,7 @@ function lastErrorOf(values: Values, { error, options }: StoredQueueJob): ErrorD
 export const failsWith = (values: Values, job: StoredQueueJob, errorGroup: string | undefined): boolean =>
   errorGroup === undefined || (canFail(job.state) && isInErrorGroup(values, lastErrorOf(values, job), errorGroup));
 
-/** Returns up to `limit` of the jobs that `read` lists and that match. The page is empty only if it is the last. */
+/** Returns up to `limit` of the jobs that `read` lists and that match. A page may be empty although more follow. */
 export async function listMatching(
   read: (limit: number, cursor: string | undefined) => Promise<Page>,
   matches: (job: StoredQueueJob) => boolean,
@@ -52,7 +52,7 @@ export async function listMatching(
     scanned += page.jobs.length;
     next = page.next;
     const length = jobs.reduce((sum, { data, result = '' }) => sum + data.length + result.length, 0);
-    const isFull = jobs.length === limit || length >= PAGE_MAX_LENGTH || (jobs.length > 0 && scanned >= SCANNED_MAX);
+    const isFull = jobs.length === limit || length >= PAGE_MAX_LENGTH || scanned >= SCANNED_MAX;
     if (isFull || next === undefined) return { jobs, next };
     size = Math.min(size * GROWTH, SCAN_PAGE);
   }
