@@ -263,7 +263,7 @@ export interface FinishRange {
   readonly untilMs?: number | undefined;
   /** Reverses the order. */
   readonly isEarliestFirst?: boolean | undefined;
-  /** Only the dead letters with `holdsKey` are wanted. The store may leave out the others, even if a page is then empty. */
+  /** Only the dead letters with `holdsKey` are wanted. The store may omit others, even from a whole page. */
   readonly holdsKey?: true | undefined;
 }
 

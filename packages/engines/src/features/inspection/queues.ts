@@ -62,7 +62,7 @@ export async function listQueues<Tx>(
 
 const EMPTY = { waiting: 0, delayed: 0, running: 0, completed: 0, dead: 0, cancelled: 0, isPaused: false };
 
-/** Like `listQueues`, with the empty queues that have a worker, so that a metric of an idle queue is 0 and not absent. */
+/** Like `listQueues`, with the empty queues that have a worker, so that an idle queue has metrics. */
 export async function listQueuesInUse<Tx>(context: Context<Tx>, options: QueuesOptions = {}): Promise<QueueStatus[]> {
   const queues = new Map((await listQueues(context, options)).map((queue) => [queue.name, queue]));
   for (const { queue: name } of await listWorkers(context as Context<unknown>, options.timeoutMs ?? REQUEST_TIMEOUT_MS))

@@ -1,4 +1,4 @@
-/** Groups errors by their innermost cause: its class, a few of its fields, and its message without the variable parts. */
+/** Groups errors by their innermost cause: its class, a few of its fields, and the pattern of its message. */
 import { invalid, shown, truncate } from '../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { fingerprintOf } from '../../runtime/fingerprint.ts';

@@ -127,8 +127,8 @@ export interface StatsError {
   /** Its last occurrence in the period. */
   readonly lastAt: Date;
   /**
-   * A recent occurrence, with the id of its job, run or event, and its step or consumer group. It is read from work that
-   * is still kept, and is missing if there is none, and in `shared.admin.stats()`.
+   * A recent occurrence, with the id of its job, run or event, and its step or consumer group. It is read from work
+   * that is still kept, and is missing if there is none, and in `shared.admin.stats()`.
    */
   readonly example?: { readonly message: string; readonly id: string; readonly part?: string | undefined } | undefined;
 }

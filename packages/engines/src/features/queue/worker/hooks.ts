@@ -23,7 +23,7 @@ const current: AsyncLocalStorage<unknown> | undefined = asyncHooks && new asyncH
  */
 export const FINAL_ERROR: unique symbol = Symbol('final error');
 
-/** The error as the run stores it, if that differs. A filter reads that one, so it decides the group in the statistics. */
+/** The error as a stuck run stores it. Filters read that one, so it decides the group in the statistics. */
 export const STORED_ERROR: unique symbol = Symbol('stored error');
 
 export interface WithFinalError {

@@ -76,7 +76,7 @@ export class RunStarts {
     return start;
   }
 
-  /** Counts new runs in the statistics. Call it for each run that begins other than by `add`, or by a worker's handover. */
+  /** Counts new runs in the statistics. `add` does so itself, and a worker counts the runs that it hands over to. */
   count(jobs: readonly Pick<NewQueueJob, 'id'>[], isInTransaction: boolean): void {
     const ids = jobs.map(({ id }) => id);
     Meter.of(this.#store.context, `workflow/${this.#store.workflow}`, null, countWaiting)?.addedJobs(
