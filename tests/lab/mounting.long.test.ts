@@ -84,7 +84,7 @@ describe.skipIf(path === undefined)('the dashboard under a prefix', () => {
     await page.getByRole('link', { name: 'welcome-7' }).click();
     await page.getByRole('button', { name: 'Cancel job' }).click();
     await page.getByRole('dialog').getByRole('button', { name: 'Cancel job' }).click();
-    await page.getByRole('status').getByText('Cancelled the job').waitFor();
+    await page.getByRole('status').getByText('Cancelled 1 job').waitFor();
     expect(await shared.queue('emails').get('welcome-7')).toMatchObject({ state: 'cancelled' });
     return page;
   }

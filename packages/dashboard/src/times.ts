@@ -23,7 +23,7 @@ function ageOf(text: string): number | undefined {
   if (text === 'now') return 0;
   const short = text
     .replace(/^(?:the )?(?:last|past) (?=\d)|^-| ago$/g, '')
-    .replace(/^(?:(?:the )?(?:last|past)|an?) /, '1')
+    .replace(/^(?:(?:the )?(?:last|past)|an?) (?=[a-z])/, '1')
     .replace(LONG_UNIT, (_, unit: string) => unit[0]!);
   const ms = parseDuration(short.replace(/[\d.]+w/, (weeks) => `${7 * Number.parseFloat(weeks)}d`));
   // A bare number is a position in a stream.
