@@ -9,6 +9,10 @@ import { EngineError, type EngineErrorReason, isCallbackReason, isInstance, name
 export const isCallbackFailure = (error: unknown): error is EngineError =>
   isInstance(EngineError, error) && isCallbackReason(error.reason);
 
+/** This process lacks the application's codec. Another may do the work, but waiting here does not help. */
+export const lacksCodec = (error: unknown): boolean =>
+  isInstance(EngineError, error) && error.reason === 'codec-required';
+
 /** Whether the same request to the backend may succeed later. */
 export const isTransient = (error: unknown): error is EngineError =>
   isInstance(EngineError, error) && error.retryable && !isCallbackReason(error.reason);
@@ -59,7 +63,7 @@ export const LARGE_BYTES = 32_768;
  * large" only for writes of {@link LARGE_BYTES} or more.
  */
 export function isDenied(error: unknown, bytes: number = 0): boolean {
-  if (!(error instanceof EngineError)) return false;
+  if (!(error instanceof EngineError) || lacksCodec(error)) return false;
   const { code, reason } = error;
   // A table can be reported as missing if the user may not use its schema. An old schema, though, will not recover.
   if (code === 'not-prepared') return reason !== 'schema-outdated';

@@ -1,6 +1,6 @@
 import { retry } from '../async/retry.ts';
 import type { Context } from '../context.ts';
-import { isCallbackFailure } from '../errors/classify.ts';
+import { isCallbackFailure, lacksCodec } from '../errors/classify.ts';
 
 const ATTEMPTS_MAX = 20;
 const DELAY_MS = 500;
@@ -16,7 +16,7 @@ export function awaitCodec<T>(
   try {
     return encode();
   } catch (error) {
-    if (!isCallbackFailure(error)) throw error;
+    if (!isCallbackFailure(error) || lacksCodec(error)) throw error;
     const retryIf = (next: unknown, failures: number): boolean =>
       isCallbackFailure(next) && failures < ATTEMPTS_MAX && !shutdown.closing.aborted;
     return retry(env, async () => encode(), { delayMs: DELAY_MS, retryIf });
