@@ -121,7 +121,9 @@ test('prepare rejects connections without autocommit', async () => {
 
 test('a message that a proxy has sent outside the transaction is reported as applied', async () => {
   const query = async (): Promise<unknown> => [{ affectedRows: 1, serverStatus: 2 }, undefined];
-  const outbox = mysql({ query, getConnection() {} } as unknown as MysqlClient).outbox<number>('orders');
+  // With `unencoded`, the insert is the only statement.
+  const shared = mysql({ query, getConnection() {} } as unknown as MysqlClient, { unencoded: true });
+  const outbox = shared.outbox<number>('orders');
   await expect(outbox.send({ query } as unknown as MysqlClient, { key: 'ann', body: 1 })).rejects.toMatchObject({
     message: expect.stringContaining('tx must be a connection within a transaction'),
     outcome: 'applied',

@@ -130,7 +130,9 @@ test.each([
   ['to capitals', { NAME: 'x', TOKEN: '5', SINCE: 1, LEFT_MS: 7 }],
   ['by postgres.kebab', { name: 'x', token: '5', since: 1, 'left-ms': 7 }],
 ])('columns are found however postgres.js renames them: %s', async (_how, row) => {
-  const client = { unsafe: async () => Object.assign([row], { count: 1 }) };
+  // The second statement counts the waiters.
+  const results = [[row], []];
+  const client = { unsafe: async () => Object.assign(results.shift()!, { count: 1 }) };
   expect(await postgres(client).backend.leases.held('')).toEqual([{ name: 'x', token: 5n, since: 1, leftMs: 7 }]);
 });
 
@@ -158,7 +160,8 @@ test('a transactional write is not sent outside a transaction', async () => {
   expect(asked).toEqual([]);
   status = 'T';
   await send();
-  expect(asked[0]).toBe('insert');
+  // Without `prepare()`, the first write reads whether the application has a codec.
+  expect(asked.slice(0, 2)).toEqual(['select', 'insert']);
 });
 
 test.each([
