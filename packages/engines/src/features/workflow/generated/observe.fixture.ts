@@ -23,9 +23,11 @@ export function observe(deployment: Deployment, program: Program): Promise<Life[
   const sender = new Sender(deployment);
   const observed = server.call(async () => {
     const [opening, ...later] = program.inputs;
-    // The model knows one run for each id, so only one signal has `startWith`.
+    // The model knows one run for each id, so only one signal has `startWith`. It is not combined with `cancel()`, which
+    // would start the next run if this one had failed without receiving that signal.
+    const mayStart = later.length % 2 === 1 && !later.some(({ kind }) => kind === 'cancel');
     const startsRun =
-      opening?.kind === 'signal' && opening.name !== REQUEST && !deployment.isEvent(opening) && later.length % 2 === 1;
+      opening?.kind === 'signal' && opening.name !== REQUEST && !deployment.isEvent(opening) && mayStart;
     await (startsRun ? sender.start(opening) : client.start(ROOT_ID, ROOT_ID));
     for (const input of startsRun ? later : program.inputs) sender.sendAfter(input.atMs, input);
     await untilOver(deployment, sender, 0);
