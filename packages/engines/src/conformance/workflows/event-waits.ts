@@ -40,7 +40,7 @@ export const eventWaitCases: readonly EngineCase[] = [
     expectEqual(results, ['delivered', 'delivered', '1 2 3 4 5 6'], 'the events of the waiting runs');
   }),
 
-  eventCase('waitFor: a name gets each event of its key once, also after a restart', async (world) => {
+  eventCase('waitFor: a run gets each event of its key once, also after a restart', async (world) => {
     const { shared, name, events, reaches } = setUp(world);
     const log = shared.workflow(name, async (wf, seen: string[]): Promise<string[]> => {
       const { body } = await wf.waitFor('next', events, { key: 'a' });
@@ -52,8 +52,8 @@ export const eventWaitCases: readonly EngineCase[] = [
     await events.append(eventsIn('a:before a:start a:1 a:2'));
     log.work(QUICK);
     await reaches('a', 'waiting');
-    await events.append(eventsIn('a:3 a:4'));
-    expectEqual(await log.result('a'), ['1', '2', '3', '4', '1'], 'the events since the trigger');
+    await events.append(eventsIn('a:3 a:4 a:5'));
+    expectEqual(await log.result('a'), ['1', '2', '3', '4', '5'], 'the events since the trigger');
   }),
 
   eventCase('waitFor times out, loses races, and is stuck if when throws', async (world) => {
