@@ -171,7 +171,7 @@ const SCOPE: Rows = {
     values: carriedBy('events'),
     order: testedIn(
       'packages/engines/src/conformance/workflows/event-waits.ts',
-      'a name gets each event of its key once',
+      'a run gets each event of its key once',
     ),
   },
   'WorkflowScope.request': {
