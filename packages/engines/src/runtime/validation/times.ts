@@ -33,5 +33,5 @@ export const checkTimeOrMs = (what: string, time: PointInTime | number): number 
 /** Validates a delay. A negative one counts as 0, because it usually comes from a time that has just passed. */
 export function checkDelay(what: string, ms: number): number {
   if (typeof ms === 'number' && ms < Number.POSITIVE_INFINITY) return clampDuration(Math.max(0, ms));
-  throw invalid(`${what} must be a finite number, not ${shown(ms)}`);
+  throw invalid(`${what} must be a number of milliseconds, not ${shown(ms)}: use a finite number`);
 }
