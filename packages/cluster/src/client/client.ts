@@ -146,8 +146,8 @@ export class Client implements KeyCalls, AsyncDisposable {
   #closing: Promise<void> | undefined;
 
   /** Starts connecting in the background. Use {@link connect} to wait for the connection. */
-  constructor(options: ClientOptions) {
-    const resolved = resolveClientOptions(options);
+  constructor(options: ClientOptions, isTrusted?: (member: number) => boolean) {
+    const resolved = { ...resolveClientOptions(options), isTrusted };
     const drawn = resolved.env.random.stream('client-unique').below(Number.MAX_SAFE_INTEGER);
     this.#uniqueName = `${resolved.name}-${drawn.toString(36)}`;
     this.#requester = new Requester(resolved);

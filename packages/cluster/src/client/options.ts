@@ -38,6 +38,8 @@ export interface ResolvedClientOptions {
   readonly name: string;
   readonly dial: Dial;
   readonly login: Login | undefined;
+  /** Whether a member may serve this client. Only the clients of a node have this. */
+  readonly isTrusted?: ((member: number) => boolean) | undefined;
 }
 
 /** Validates the options and fills in defaults. Throws `invalid-request` with the name of an invalid option. */

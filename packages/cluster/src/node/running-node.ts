@@ -9,6 +9,7 @@
 import { type Address, type Env, Histogram } from '@quorate/env';
 import { sleep } from '@quorate/env/async';
 import { Instant } from '@quorate/patterns/base';
+import type { NodeId } from '@quorate/patterns/consensus/raft';
 import { Client } from '../client/client.ts';
 import { leasesOf } from '../client/client-leases.ts';
 import type { Core } from '../core/core.ts';
@@ -298,13 +299,10 @@ export class RunningNode implements CoreNode {
   async client(given: Parameters<CoreNode['client']>[0] = {}): Promise<Client> {
     const { signal, ...options } = given;
     if (this.#stopping !== undefined) throw new CoreError('stopped', 'client: the node was stopped');
-    const client = new Client({
-      env: this.#env,
-      endpoints: [this.address],
-      clusterId: this.#identity.clusterId,
-      name: this.#config.name,
-      ...options,
-    });
+    const own = { endpoints: [this.address], clusterId: this.#identity.clusterId, name: this.#config.name };
+    // The other members may have founded the cluster again, and would serve the application their empty history.
+    const isTrusted = (member: number): boolean => this.#transport.speaksFor(member as NodeId);
+    const client = new Client({ env: this.#env, ...own, ...options }, isTrusted);
     this.#clients.add(client);
     void client.closed.then(() => this.#clients.delete(client));
     try {

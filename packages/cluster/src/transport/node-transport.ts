@@ -147,6 +147,11 @@ export class NodeTransport implements PeerTransport {
     return this.#peers.sharesHistory(peer);
   }
 
+  /** Whether a node may answer in this one's place: it has this one's history, or this one has none yet. */
+  speaksFor(node: NodeId): boolean {
+    return node === this.self || !this.#peers.hasHistory || this.#peers.sharesHistory(node);
+  }
+
   /** The nodes in the peer list that refuse this one, because they have another history. */
   get rivals(): readonly NodeId[] {
     return this.#peers.rivals;

@@ -103,8 +103,12 @@ export class Peers implements OutgoingHandshakeOwner, PeerLinkOwner {
     return history !== this.#history && history !== NO_HISTORY && this.#history !== NO_HISTORY;
   }
 
+  get hasHistory(): boolean {
+    return this.#history !== NO_HISTORY;
+  }
+
   sharesHistory(id: NodeId): boolean {
-    return this.#history !== NO_HISTORY && this.link(id)?.history === this.#history;
+    return this.hasHistory && this.link(id)?.history === this.#history;
   }
 
   get rivals(): readonly NodeId[] {

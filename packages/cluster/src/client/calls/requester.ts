@@ -87,10 +87,10 @@ export class Requester implements RouterOwner {
       this.#announceClosed = resolve;
     });
     this.#endpoints = new Endpoints(options.endpoints, options.env.random.stream('client-endpoint').uint32());
-    const { env, dial, name, clusterId, timeoutMs, inFlightMax, login } = options;
+    const { env, dial, name, clusterId, timeoutMs, inFlightMax, login, isTrusted } = options;
     const routing = { env, dial, login, clientId: name, clusterId, timeoutMs, inFlightMax, endpoints: this.#endpoints };
     const findLeader = (only: ServerLink): Promise<number | undefined> => this.#findLeader(only);
-    this.#router = new Router({ ...routing, findLeader }, this, this.#streams);
+    this.#router = new Router({ ...routing, findLeader, isTrusted }, this, this.#streams);
     this.#nextListing = this.#listMembersLater();
   }
 

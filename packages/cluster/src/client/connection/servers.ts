@@ -10,6 +10,7 @@ import type { Address, Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 import { formatAddress } from '../../protocol/addresses.ts';
 import { CoreError } from '../../protocol/errors.ts';
+import { coreError } from '../../protocol/messages.ts';
 import { ReconnectBackoff } from '../../protocol/reconnect-backoff.ts';
 import type { Endpoints } from './endpoints.ts';
 import { LeaderCheck } from './leader-check.ts';
@@ -39,6 +40,8 @@ export interface ServersOptions {
   readonly login?: Login | undefined;
   /** 0 accepts any cluster. */
   readonly clusterId: number;
+  /** Whether a member may serve this client. The others are tried again later. */
+  readonly isTrusted?: ((member: number) => boolean) | undefined;
   /** Asks a server for the leader's id. */
   readonly findLeader: (witness: ServerLink) => Promise<number | undefined>;
 }
@@ -294,6 +297,10 @@ export class Servers implements LinkOwner, Disposable {
     const key = formatAddress(link.address);
     // The connection may have been dialled before the cluster id was known.
     if (this.#isOtherCluster(link)) return this.#dismiss(link);
+    if (this.#options.isTrusted?.(link.welcome!.nodeId) === false) {
+      const detail = `${key} is not known to have the history of this client's node`;
+      return link.fail(coreError('unavailable', { detail }));
+    }
     this.#failures = 0;
     this.#fullPauses.reset();
     this.#permanentFailure.clear();

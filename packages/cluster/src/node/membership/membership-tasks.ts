@@ -3,7 +3,6 @@ import type { ServedMachine } from '../../core/service/served-machine.ts';
 import type { MemberRecord } from '../../protocol/requests.ts';
 import type { RaftGroup } from '../../raft/index.ts';
 import type { NodeTransport } from '../../transport/index.ts';
-import { NO_HISTORY } from '../../wire/index.ts';
 import type { NodeContext } from '../node-context.ts';
 import { logMissingMembers } from '../waiting.ts';
 import { AddressRepair } from './address-repair.ts';
@@ -48,7 +47,7 @@ export function startMembershipTasks(node: NodeContext, parts: MembershipTaskPar
     env,
     core: service,
     clusterId: identity.clusterId,
-    isTrusted: (member) => group.history === NO_HISTORY || transport.sharesHistory(member),
+    isTrusted: (member) => transport.speaksFor(member),
     removed() {
       service.removed = true;
       const fields = { node: config.name, id: nodeId, cluster: identity.clusterId };

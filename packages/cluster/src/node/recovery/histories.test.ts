@@ -81,6 +81,35 @@ describe('a member that has survived a second founding', () => {
     });
   });
 
+  test('keeps its own clients from the members with the other history', async () => {
+    const cluster = new SimCluster();
+    await cluster.run(async (app) => {
+      await write(app, 'old');
+      kill(cluster);
+      wipe(cluster, ['b', 'c']);
+      start(cluster, ['b', 'c']);
+      await write(app, 'new', ['b', 'c']);
+      let served: unknown;
+      cluster.onStarted('a', () => {
+        const connecting = cluster.running.get('a')!.client();
+        connecting
+          .then((client) => client.get('new'))
+          .then(
+            (found) => {
+              served = found;
+            },
+            () => {},
+          );
+      });
+      start(cluster, ['a']);
+      await app.sleep(6000);
+      expect({ served, complaint: complaintOf(app, 'a')?.severity }).toEqual({
+        served: undefined,
+        complaint: 'not-ready',
+      });
+    });
+  });
+
   test('does not take itself for removed because the new cluster has never had it', async () => {
     const cluster = new SimCluster();
     await cluster.run(async (app) => {

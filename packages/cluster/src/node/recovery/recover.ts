@@ -49,10 +49,10 @@ type Plan = RecoveryReport & Replacement & { readonly origin: string };
 /**
  * Turns a surviving member's data directory into a new one-member cluster.
  *
- * Keys, history and leases are kept, and new revisions are higher than all of the old cluster. Members, alarms and client sessions are reset. The cluster gets a new
- * id, so members of the old one are refused. Writes that only the lost members had are gone, and there is no way to
- * detect them. The transactional key-value store keeps every range of which this member has a replica, and the
- * other ranges start empty. CRDT stores are left as they are.
+ * Keys, history and leases are kept, and new revisions are higher than all of the old cluster. Members, alarms and
+ * client sessions are reset. The cluster gets a new id, so members of the old one are refused. Writes that only the
+ * lost members had are gone, and there is no way to detect them. The transactional key-value store keeps every range of
+ * which this member has a replica, and the other ranges start empty. CRDT stores are left as they are.
  *
  * The old content is untouched until the new one is complete. If the swap is interrupted, no node starts in the
  * directory until this function is called again.
