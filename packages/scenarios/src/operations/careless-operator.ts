@@ -172,7 +172,11 @@ export class CarelessOperator {
     const name = random.pick(survivors.length > 0 ? survivors : withData);
     const keys = this.#check.lengthOf(name);
     this.#isWriting = false;
-    for (const each of cluster.names) void cluster.machine(each).stop();
+    for (const each of cluster.names) {
+      // A wiped member may wait to join forever.
+      if (cluster.running.has(each)) void cluster.machine(each).stop();
+      else cluster.machine(each).kill();
+    }
     await operator.until('all have stopped', () => !cluster.names.some((each) => cluster.machine(each).isRunning));
     env.log.info(`recover ${name} alone`);
     this.#recover(name);
