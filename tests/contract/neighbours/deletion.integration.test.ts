@@ -83,15 +83,19 @@ describe('on PostgreSQL', () => {
     expect([await runs.delete('id'), await runs.get('id')]).toEqual([true, undefined]);
   });
 
-  test.each(['delete', 'deleteAll'] as const)("a queue's %s() erases a refused job from SQL", async (method) => {
-    await using shared = await open();
-    const queue = shared.queue(shared.unique);
-    const deadCount = async () => (await shared.admin.queue(`quorate/intake/${queue.name}`).counts()).dead;
-    await queue.add(1, { id: 'id', delayMs: 60_000 });
-    await db.query(`select quorate_add_job($1, '2', 'id')`, [queue.name]);
-    queue.work(() => {});
-    await expect.poll(deadCount, { timeout: 30_000 }).toBe(1);
-    await (method === 'delete' ? queue.delete('id') : queue.deleteAll());
-    expect(await deadCount()).toBe(0);
-  });
+  test.each(['delete', 'deleteAll'] as const)(
+    'only deleteAll() erases a refused job from SQL: %s()',
+    async (method) => {
+      await using shared = await open();
+      const queue = shared.queue(shared.unique);
+      const deadCount = async () => (await shared.admin.queue(`quorate/intake/${queue.name}`).counts()).dead;
+      await queue.add(1, { id: 'id', delayMs: 60_000 });
+      await db.query(`select quorate_add_job($1, '2', 'id')`, [queue.name]);
+      queue.work(() => {});
+      await expect.poll(deadCount, { timeout: 30_000 }).toBe(1);
+      await (method === 'delete' ? queue.delete('id') : queue.deleteAll());
+      // The refused job is other work, which can be redriven once its id is free.
+      expect(await deadCount()).toBe(method === 'delete' ? 1 : 0);
+    },
+  );
 });

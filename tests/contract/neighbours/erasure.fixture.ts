@@ -44,10 +44,6 @@ export const ERASURES: Record<string, (application: Application) => Promise<() =
     await queue.result(await queue.add(MARKER, { id: 'id' }));
     return () => queue.delete('id');
   },
-  async "a trigger's refused repeat of a job"({ shared }) {
-    const queue = await refusedJobOfTrigger(shared);
-    return () => queue.delete('id');
-  },
   async 'a queue, with its schedules and refused jobs'({ shared }) {
     const queue = await refusedJobOfTrigger(shared);
     await queue.schedules.put('daily', { everyMs: 86_400_000, input: MARKER });

@@ -165,7 +165,8 @@ export const triggerCases: readonly EngineCase[] = [
     await events.append(eventsIn('a:1 a:1 a:2 a:optional b:1'));
     await deliver();
     expectEqual([await dataOf('a', 'b'), await refusedOf(world, queue.name)], [['1', '1'], ['3 mismatch']], 'the jobs');
-    for (const id of ['a', 'b']) await queue.cancel(id);
+    await queue.delete('a');
+    await queue.cancel('b');
     await events.append(eventsIn('b:2'));
     await client.shared.queue(`quorate/actions/${queue.name}`).redriveAll();
     await deliver();

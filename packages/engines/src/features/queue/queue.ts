@@ -21,7 +21,7 @@ import { deleteJob } from './management/delete-job.ts';
 import { examplesOfJobs } from './management/failed-jobs.ts';
 import { keyHolders, selectionOf } from './management/keyed-jobs.ts';
 import { countJobs, listJobs } from './management/listing.ts';
-import { deleteRefusedActions, deleteRefusedJobs } from './management/refused-jobs.ts';
+import { deleteRefusedJobs } from './management/refused-jobs.ts';
 import { storeKeepMs } from './management/retention.ts';
 import {
   batchSettings,
@@ -297,14 +297,12 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   }
 
   /**
-   * Deletes a job, so that its id can be used again, and the dead letters of SQL calls and triggers with that id.
-   * Returns false if it does not exist or is running. To delete a running job, cancel it and wait until it has stopped.
+   * Deletes a job, so that its id can be used again. Returns false if it does not exist or is running. To delete a
+   * running job, cancel it and wait until it has stopped. A job with this id that was refused from SQL or a trigger
+   * stays a dead letter, and can then be redriven.
    */
-  async delete(id: string): Promise<boolean> {
-    const isDeleted = await deleteJob(this.#target, id, () => this.#adopt(id));
-    await this.#intake?.deleteDead(id);
-    if (!this.#isInternal) await deleteRefusedActions(this.#target, id);
-    return isDeleted;
+  delete(id: string): Promise<boolean> {
+    return deleteJob(this.#target, id, () => this.#adopt(id));
   }
 
   /**

@@ -77,14 +77,6 @@ export async function keyedIds(target: Target, filter: Parameters<typeof keyedPa
   return [...found];
 }
 
-export async function deleteDeadOfKey(target: Target, key: string): Promise<void> {
-  const left = await keyedIds(target, { key, isDead: true });
-  while (left.length > 0) {
-    const ids = left.splice(0, SCAN_PAGE);
-    await target.request(() => target.store.delete(target.name, ids, 'dead'));
-  }
-}
-
 /**
  * Returns the ids of dead letters in the order in which to redrive them, so that those of a key run in the order in
  * which they were added. Only the store knows that order, because jobs of one call have the same time.

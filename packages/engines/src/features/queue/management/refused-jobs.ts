@@ -1,14 +1,8 @@
 /** Deletes the jobs that a queue has refused from triggers and from SQL. They are kept in its companion queues. */
 import { INTAKE_PREFIX } from '../../../ports/queue-intake.ts';
 import { companionQueueOf } from '../../queue-jobs/companion-queues.ts';
-import { storedIdOf } from '../../queue-jobs/job-ids.ts';
 import { actionQueueOf } from '../producer/stored-actions.ts';
 import { BulkChange, type BulkTarget } from './bulk.ts';
-import { deleteDeadOfKey } from './keyed-jobs.ts';
-
-/** A trigger's action has the stored id of its job as its key. */
-export const deleteRefusedActions = (target: BulkTarget, id: string): Promise<void> =>
-  deleteDeadOfKey({ ...target, name: actionQueueOf(target.name) }, storedIdOf(target.name, id));
 
 export async function deleteRefusedJobs(target: BulkTarget, waitMaxMs: number, signal?: AbortSignal): Promise<void> {
   for (const name of [companionQueueOf(INTAKE_PREFIX, target.name), actionQueueOf(target.name)]) {

@@ -12,7 +12,7 @@ import {
   type IntakeRequest,
   type OrderedQueueJob,
 } from '../../../ports/queue-intake.ts';
-import type { AddedIds, ClaimedQueueJob, QueueJobState, QueueOutcome, QueueStore } from '../../../ports/queue-store.ts';
+import type { AddedIds, ClaimedQueueJob, QueueOutcome, QueueStore } from '../../../ports/queue-store.ts';
 import type { Context } from '../../../runtime/context.ts';
 import { isCallbackFailure } from '../../../runtime/errors/classify.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
@@ -145,14 +145,7 @@ export class Intake {
     }
   }
 
-  /** Deletes the rows with this job id that the queue has rejected. */
-  async deleteDead(id: string): Promise<void> {
-    const { store, request } = this.#target;
-    const ids = (await this.#rowsOf(id, ['dead'])).map((row) => row.id);
-    if (ids.length > 0) await request(() => store.delete(this.#name, ids, 'dead'));
-  }
-
-  async #rowsOf(id: string, states: readonly QueueJobState[] = UNFINISHED): Promise<Row[]> {
+  async #rowsOf(id: string): Promise<Row[]> {
     const { name, store, request } = this.#target;
     // The id of an intake row starts with a hash of the job id that was passed to `quorate_add_job()`. If none was
     // passed, the row's id is the job id itself.
@@ -160,15 +153,15 @@ export class Intake {
       storedIdOf(name, id).slice(0, INTAKE_ID_PREFIX_LENGTH),
       ...(/^[\da-f]{24}$/.test(id) ? [id] : []),
     ];
-    const rows = await this.#read(await request(() => store.idsWithPrefix!(this.#name, prefixes)), states);
+    const rows = await this.#read(await request(() => store.idsWithPrefix!(this.#name, prefixes)));
     return rows.filter(({ data }) => (JSON.parse(data) as IntakeRequest).id === id);
   }
 
-  /** Reads the intake's jobs with these ids, and returns those in `states`, in the order of `ids`. */
-  async #read(ids: readonly string[], states: readonly QueueJobState[] = UNFINISHED): Promise<Row[]> {
+  /** Reads the intake's jobs with these ids, and returns the unfinished ones in the order of `ids`. */
+  async #read(ids: readonly string[]): Promise<Row[]> {
     const { store, request } = this.#target;
     const rows = ids.length === 0 ? [] : await request(() => store.get(this.#name, ids));
-    return rows.filter(({ state }) => states.includes(state)).sort((a, b) => ids.indexOf(a.id) - ids.indexOf(b.id));
+    return rows.filter(({ state }) => UNFINISHED.includes(state)).sort((a, b) => ids.indexOf(a.id) - ids.indexOf(b.id));
   }
 
   /**

@@ -1,7 +1,8 @@
-/** Erases what the workflow's other queues keep for a run: its late signals, and the refused actions of triggers. */
+/** Erases what the workflow's other queues keep for a run: its late and refused signals. */
+import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { readEach } from '../../../runtime/async/read-each.ts';
 import { EncodedValue } from '../../../runtime/values/codec.ts';
-import { deleteDeadOfKey, keyedIds, type Target } from '../../queue/management/keyed-jobs.ts';
+import { keyedIds, type Target } from '../../queue/management/keyed-jobs.ts';
 import { actionQueueOf } from '../../queue/producer/stored-actions.ts';
 import type { RelayedSignal, RunStore } from '../storage/run-store.ts';
 
@@ -14,10 +15,24 @@ const targetOf = (store: RunStore, name: string): Target => ({
   request: (send) => store.call(send),
 });
 
+/** A refused start stays. It is other work with the same id, which can be redriven once the deletion has freed that id. */
 export async function deleteDeadLetters(store: RunStore, jobIds: readonly string[]): Promise<void> {
-  for (const name of [store.signalQueue.name, actionQueueOf(store.queue)]) {
-    const { dead } = await store.call(() => store.port.counts(name, 1));
-    if (dead > 0) await readEach(jobIds, (jobId) => deleteDeadOfKey(targetOf(store, name), jobId));
+  const { port, context, signalQueue } = store;
+  for (const name of [signalQueue.name, actionQueueOf(store.queue)]) {
+    if ((await store.call(() => port.counts(name, 1))).dead === 0) continue;
+    const isSignal = ({ data }: StoredQueueJob): boolean => {
+      const request = Object(context.values.inspect(data));
+      // A start from SQL is never encoded. An action that cannot be decoded may be a start.
+      return name === signalQueue.name ? !('start' in request) : 'signal' in Object(request.action);
+    };
+    await readEach(jobIds, async (key) => {
+      const left = await keyedIds(targetOf(store, name), { key, isDead: true });
+      while (left.length > 0) {
+        const some = left.splice(0, SIGNALS_PER_READ);
+        const ids = (await store.call(() => port.get(name, some))).filter(isSignal).map(({ id }) => id);
+        if (ids.length > 0) await store.call(() => port.delete(name, ids, 'dead'));
+      }
+    });
   }
 }
 
