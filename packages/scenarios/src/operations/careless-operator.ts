@@ -11,7 +11,7 @@ import type { Violations } from '../core/violations.ts';
 import { CHAIN_PREFIX, HistoryCheck } from './history-check.ts';
 import { attempt } from './load.ts';
 import type { OperatedCluster } from './operated-cluster.ts';
-import type { Operator } from './operator.ts';
+import { type Operator, OUTAGE_MS } from './operator.ts';
 import type { RisingNumbers } from './rising-numbers.ts';
 
 const STEPS = ['stop', 'start', 'wipe', 'wipe', 'restore', 'restore', 'recover'] as const;
@@ -178,6 +178,7 @@ export class CarelessOperator {
       else cluster.machine(each).kill();
     }
     await operator.until('all have stopped', () => !cluster.names.some((each) => cluster.machine(each).isRunning));
+    await sleep(env, OUTAGE_MS);
     env.log.info(`recover ${name} alone`);
     this.#recover(name);
     await operator.until(`${name} is ready`, () => cluster.isReady(name), POLL_MS);

@@ -27,6 +27,8 @@ export type Procedure = (typeof PROCEDURES)[number];
 const POLL_MS = 10;
 const RETRY_MS = 100;
 const STEP_MS_MAX = 90_000;
+/** The least time that restoring or recovering takes. Failovers can put versionstamps that far beyond their floor. */
+export const OUTAGE_MS = 5000;
 const MEMBERS = { least: 3, most: 5 };
 
 /** The cluster never allowed the next step. */
@@ -242,6 +244,7 @@ export class Operator {
     for (const name of cluster.names) cluster.discardDisk(name);
     this.#parts.load.rewind(acknowledged);
     this.#restores += 1;
+    await sleep(this.#parts.env, OUTAGE_MS);
     for (const name of cluster.names) cluster.restore(name, chunks, `attempt ${this.#restores}`);
     await this.untilAllReady();
     startApplications();
