@@ -139,7 +139,8 @@ function adviceFor(errno: unknown): string {
 /** Classifies a driver error that is not known to be transient. */
 function reasonOfRefusal(errno: unknown, sqlState: unknown, text: string): EngineErrorReason | undefined {
   if (LOGIN_REJECTED.has(errno) || /public key/i.test(text)) return 'login-rejected';
-  if (DENIED.has(errno) || errno === PASSWORD_EXPIRED) return 'permission-denied';
+  if (DENIED.has(errno)) return 'permission-denied';
+  if (errno === PASSWORD_EXPIRED) return 'password-expired';
   if (errno === PACKET_TOO_LARGE) return 'too-large';
   // The catch-all SQLSTATE, the empty one of errors before the handshake, and those of connection errors.
   return /^(?:HY000||08...)$/.test(String(sqlState)) ? 'possibly-transient' : reasonInServerText(text);

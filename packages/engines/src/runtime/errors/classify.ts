@@ -51,6 +51,7 @@ const ACCESS_REASONS: readonly (EngineErrorReason | undefined)[] = [
   'permission-denied',
   'permission-pending',
   'login-rejected',
+  'password-expired',
   'tls',
 ];
 

@@ -36,6 +36,7 @@ export type EngineErrorCode =
  * - `permission-denied`: the user lacks a privilege.
  * - `permission-pending`: the same, from a server that also reports it while it is still loading its policies.
  * - `login-rejected`: the server did not accept the credentials, or closed the session.
+ * - `password-expired`: the connection refuses every request, and keeps doing so after the password has been changed.
  * - `tls`: the TLS handshake or configuration failed.
  * - `too-large`: the request exceeds a size limit.
  * - `no-space`: the cluster has reached its storage quota, Redis its `maxmemory`, or SQLite a limit on its size.
@@ -77,6 +78,7 @@ export type EngineErrorReason =
   | 'permission-denied'
   | 'permission-pending'
   | 'login-rejected'
+  | 'password-expired'
   | 'tls'
   | 'too-large'
   | 'no-space'

@@ -8,6 +8,7 @@ const INTERRUPTIONS: readonly (EngineErrorCode | EngineErrorReason | undefined)[
   'closed',
   'permission-denied',
   'login-rejected',
+  'password-expired',
   'no-space',
 ];
 
