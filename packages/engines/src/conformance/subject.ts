@@ -88,6 +88,16 @@ export async function waitUntil(
   }
 }
 
+/** Opens a client that may store plain text. All cases share a namespace, and some of them use a codec. */
+export async function openClient<Tx>(
+  subject: EngineSubject<Tx>,
+  ...options: Parameters<EngineSubject<Tx>['open']>
+): Promise<EngineClient<Tx>> {
+  const client = await subject.open(...options);
+  allowPlainText(client.shared.context);
+  return client;
+}
+
 /** Opens `count` clients for `work`, and closes them afterwards even if it fails. */
 export async function withClients<Tx>(
   subject: EngineSubject<Tx>,
@@ -96,9 +106,7 @@ export async function withClients<Tx>(
 ): Promise<void> {
   const clients: EngineClient<Tx>[] = [];
   try {
-    for (let i = 0; i < count; i++) clients.push(await subject.open());
-    // All cases share a namespace, and some of them use a codec.
-    for (const { shared } of clients) allowPlainText(shared.context);
+    for (let i = 0; i < count; i++) clients.push(await openClient(subject));
     await work(...clients);
   } finally {
     for (const { link } of clients) link.set('pass');

@@ -2,7 +2,7 @@
 import type { AcquireResult } from '../../ports/backend.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import { expectCode, expectEqual, expectThat } from '../expect.ts';
-import { type EngineCase, type EngineClient, withClients } from '../subject.ts';
+import { type EngineCase, type EngineClient, openClient, withClients } from '../subject.ts';
 
 export const jobCases: readonly EngineCase[] = [
   {
@@ -11,11 +11,11 @@ export const jobCases: readonly EngineCase[] = [
       const clients: EngineClient[] = [];
       const begun: number[] = [];
       try {
-        clients.push(await subject.open());
+        clients.push(await openClient(subject));
         const engine = clients[0]!.shared.backend;
         // If the backend has no clock, the clients' clocks drive the schedule, so they must not be skewed.
         for (const hours of engine.now === undefined ? [0, 0] : [-6, 6])
-          clients.push(await subject.open({ wallAheadMs: hours * 3_600_000 }));
+          clients.push(await openClient(subject, { wallAheadMs: hours * 3_600_000 }));
         const options = { everyMs: 500, ttlMs: subject.ttlMs, missed: 'all' } as const;
         const work = ({ scheduledAt }: { readonly scheduledAt: Date }): void => void begun.push(scheduledAt.getTime());
         const jobs = await Promise.all(clients.map(({ shared }) => shared.cron('each time', options, work)));

@@ -2,7 +2,14 @@
 import type { LockHandle } from '../../features/lock/lock-handle.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import { expectCode, expectEqual, expectThat } from '../expect.ts';
-import { type EngineCase, type EngineClient, type EngineSubject, hasOneWriter, withClients } from '../subject.ts';
+import {
+  type EngineCase,
+  type EngineClient,
+  type EngineSubject,
+  hasOneWriter,
+  openClient,
+  withClients,
+} from '../subject.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const ID = (n: number): string => n.toString(16).padStart(24, '0');
@@ -221,7 +228,7 @@ export const lockCases: readonly EngineCase[] = [
     async run(subject) {
       const clients: EngineClient[] = [];
       try {
-        for (const hours of [-6, 6, 0]) clients.push(await subject.open({ wallAheadMs: hours * 3_600_000 }));
+        for (const hours of [-6, 6, 0]) clients.push(await openClient(subject, { wallAheadMs: hours * 3_600_000 }));
         const [behind, ahead] = clients as [EngineClient, EngineClient];
         const options = { ttlMs: subject.ttlMs };
         const hold = async (holder: EngineClient, name: string): Promise<void> => {

@@ -6,7 +6,7 @@ import { sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { expectCode, expectEqual, expectThat } from '../expect.ts';
 import { COMPLETE, HOUR_MS } from '../queues/queue-worker.ts';
-import { type EngineCase, hasOneWriter } from '../subject.ts';
+import { type EngineCase, hasOneWriter, openClient } from '../subject.ts';
 import { listCase, workflowCase } from './workflow-case.ts';
 
 const QUICK = { pollMs: 50 };
@@ -353,7 +353,7 @@ const runCases: readonly EngineCase[] = [
     await pages.start('1');
     await pages.signal('1', 'page', 'a'.repeat(45_000));
     expectEqual(await outcomeOf(pages.signal('1', 'page', 'x'.repeat(9000))), 'too-large', 'a plain signal');
-    const ahead = await subject.open({ wallAheadMs: hasOneWriter(world.client) ? 0 : HOUR_MS });
+    const ahead = await openClient(subject, { wallAheadMs: hasOneWriter(world.client) ? 0 : HOUR_MS });
     try {
       const sender = ahead.shared.workflow(name, async () => {});
       for (const page of ['x'.repeat(9000), 'b'])
