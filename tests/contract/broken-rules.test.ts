@@ -1,5 +1,6 @@
 /** Shows that each check of the contract fails when its rule is broken. That for the pool is in the servers' test. */
 import type { Coordinator } from '@quorate/engines';
+import { Suspects } from '@quorate/engines/internal';
 import { sleep } from '@quorate/env/async';
 import { expect, test } from 'vitest';
 import { verify } from './contract.fixture.ts';
@@ -111,7 +112,7 @@ const FAULTS: Record<Exclude<CheckName, 'connections'>, Fault> = {
   yields: { feature: QUEUES, sabotage: bypassHandlers, message: /expected 4 to be less than 4/ },
   crashes: {
     feature: named('sagas'),
-    sabotage: ({ context }) => Object.assign(context.suspects, { enter: async () => undefined }),
+    sabotage: ({ context }) => Object.assign(Suspects.of(context.env), { enter: async () => undefined }),
     message: /'start', 'start'/,
   },
   fakeTimers: {

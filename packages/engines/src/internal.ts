@@ -59,6 +59,7 @@ export { fingerprintOf } from './runtime/fingerprint.ts';
 export type { HandlerRun, Handlers, HandlerWrapper, Invoke } from './runtime/handlers/handlers.ts';
 export { guardedListener } from './runtime/handlers/listeners.ts';
 export { awaitOutcome, checkOutcome } from './runtime/handlers/outcome.ts';
+export { Suspects } from './runtime/handlers/suspects.ts';
 export type { StoredWork, WorkHooks } from './runtime/handlers/work-hooks.ts';
 export { withTimeouts } from './runtime/intercept.ts';
 export { processEnv } from './runtime/process/process-env.ts';

@@ -6,7 +6,6 @@ import { WaitLoop } from './async/wait-loop.ts';
 import type { CrashDetector } from './crash-detector.ts';
 import { Declarations } from './declarations.ts';
 import { Handlers } from './handlers/handlers.ts';
-import { Suspects } from './handlers/suspects.ts';
 import { WorkHooks } from './handlers/work-hooks.ts';
 import { HealthMonitor } from './health/health-monitor.ts';
 import { monitored } from './health/monitored-backend.ts';
@@ -45,7 +44,6 @@ export class Context<Tx> {
   readonly hooks: WorkHooks;
   readonly handlers: Handlers;
   readonly declarations: Declarations;
-  readonly suspects: Suspects;
   /** The locks that are held now. */
   readonly holdings: Holdings;
   /** The option `stats`. */
@@ -81,7 +79,6 @@ export class Context<Tx> {
     this.hooks = new WorkHooks(options, this);
     this.handlers = new Handlers(this.#scheduler, this.hooks);
     this.declarations = new Declarations(options.hotReload === true);
-    this.suspects = Suspects.of(env);
   }
 
   async prepare(): Promise<void> {

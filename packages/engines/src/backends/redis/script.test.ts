@@ -23,9 +23,9 @@ function undeclaredIn(script: string): string[] {
   return [...undeclared];
 }
 
-test('constants become Lua locals, and comment lines are removed', () => {
+test('constants become Lua locals, and comment lines and indentation are removed', () => {
   const constants = { COUNT: 3, TEXT: 'a"b', LIST: ['x', 'y'], SET: new Set(['x']) };
-  expect(luaOf(constants, '-- A comment.\n\nreturn COUNT\n')).toBe(
+  expect(luaOf(constants, '-- A comment.\n\n  return COUNT\n')).toBe(
     'local COUNT,TEXT,LIST,SET = 3,"a\\"b",{"x","y"},{["x"] = true}\nreturn COUNT',
   );
 });

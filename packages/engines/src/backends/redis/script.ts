@@ -27,9 +27,9 @@ function literalOf(value: Constant): string {
   return `{${[...value].map((item) => ('has' in value ? `[${literalOf(item)}] = true` : literalOf(item)))}}`;
 }
 
-/** Comment lines are removed, because some scripts are sent with every call. */
+/** Comment lines and indentation are removed, because some scripts are sent with every call. */
 function sourceOf(part: LuaPart): string {
-  if (typeof part === 'string') return part.replace(/^ *--.*\n/gm, '').trim();
+  if (typeof part === 'string') return part.replace(/^ *--.*\n|^ +/gm, '').trim();
   return `local ${Object.keys(part)} = ${Object.values(part).map(literalOf)}`;
 }
 

@@ -16,6 +16,7 @@ import type { DueAnswer } from '../../ports/due-work.ts';
 import { sleepUnlessAborted } from '../../runtime/async/time.ts';
 import { isTransient } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { Suspects } from '../../runtime/handlers/suspects.ts';
 import type { Permit } from '../../runtime/limiter/permit.ts';
 import { LATE_MS } from '../calendar/missed.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
@@ -230,7 +231,8 @@ export class JobScheduler<Tx> {
 
   async #claim({ pass, due }: In<Tx, 'claiming'>): Promise<State<Tx>> {
     const job = this.#job;
-    const { env, shutdown, suspects } = job.context;
+    const { env, shutdown } = job.context;
+    const suspects = Suspects.of(env);
     const { requests } = this.#group;
     const recheckAt = env.clock.monotonic() + this.#recheckMs(due.now);
     const slot = this.#group.slotsFor(job.settings.concurrentMax).enter({ signals: [job.stopped, shutdown.closing] });

@@ -4,8 +4,10 @@
  * record behind, messages are delivered one at a time, and the record names the current one. The next crash then counts
  * against that message. See docs/decisions/0020.
  */
+
 import { Instant } from '@quorate/patterns/base';
 import { sleepUnlessAborted } from '../../runtime/async/time.ts';
+import { Suspects } from '../../runtime/handlers/suspects.ts';
 import { CrashWatch } from '../../runtime/process/crash-watch.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import { type CrashRecord, CrashRecordStore, INTERRUPTED } from './crash-record.ts';
@@ -80,7 +82,8 @@ export class PoisonDetector<Tx> {
 
   /** Waits while the process isolates a suspect of another relay or feature. */
   async #deliverWithOthers({ deliver }: Candidate): Promise<void> {
-    const { suspects, shutdown } = this.#config.context;
+    const { env, shutdown } = this.#config.context;
+    const suspects = Suspects.of(env);
     // Listening to the signal would cost more than a trivial delivery, so only a delivery that must wait does.
     using _turn = suspects.tryEnter(0, 0, ignore) ?? (await suspects.enter(0, 0, shutdown.draining));
     await deliver();
@@ -149,7 +152,7 @@ export class PoisonDetector<Tx> {
     const { signal } = this.#over;
     const isFirst = this.#turns === 0;
     if (isFirst) this.#watchTimer?.[Symbol.dispose]();
-    this.#isolation = await this.#config.context.suspects.enter(relays - 1, undefined, signal);
+    this.#isolation = await Suspects.of(this.#config.context.env).enter(relays - 1, undefined, signal);
     if (isFirst && !signal.aborted) this.#watchTimer = this.#surviveAfter(WATCH_MS);
   }
 

@@ -5,6 +5,7 @@ import { backoffSeconds } from '../../runtime/async/retry.ts';
 import { sleepUnlessAborted } from '../../runtime/async/time.ts';
 import { isTooLarge, requestedDelayMs } from '../../runtime/errors/classify.ts';
 import { errorDetailsOf } from '../../runtime/errors/error-details.ts';
+import { Suspects } from '../../runtime/handlers/suspects.ts';
 import type { Values } from '../../runtime/values/values.ts';
 import { ActiveSagas } from './active-sagas.ts';
 import { reportFailure } from './failure-report.ts';
@@ -95,7 +96,8 @@ async function runSteps<Tx, I, R>(
   entries: readonly SagaRecord<I, R>[],
   findings: StepFindings,
 ): Promise<SagaResult<R> | { readonly kind: 'superseded' } | { readonly kind: 'reread' }> {
-  const { env, shutdown, suspects } = definition.context;
+  const { env, shutdown } = definition.context;
+  const suspects = Suspects.of(env);
   const [log, begun] = [definition.keys.log(id), entries[0] as BegunEntry<I>];
   const active = definition.context.state(ActiveSagas);
   const wait = (ms: number): Promise<void> => active.exceptDuring(findings, sleepUnlessAborted(env, ms, lease.signal));

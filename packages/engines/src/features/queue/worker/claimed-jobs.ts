@@ -7,11 +7,13 @@
  *
  * One timer checks the deadlines of all jobs, so a short job needs neither its own timer nor a renewal.
  */
+
 import { after } from '@quorate/env/async';
 import { Instant } from '@quorate/patterns/base';
 import { type QueueOutcome, SUSPECT_CRASHES } from '../../../ports/queue-store.ts';
 import { withTimeout } from '../../../runtime/async/time.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import { Suspects } from '../../../runtime/handlers/suspects.ts';
 import { REQUEST_TIMEOUT_MS } from '../../../runtime/intercept.ts';
 import { cancellation } from '../results.ts';
 import { type Attempt, RELEASE, type WorkerConfig } from './attempt.ts';
@@ -82,7 +84,7 @@ export class ClaimedJobs<Tx> {
     this.#tickMs = Math.min(TICK_MAX_MS, config.settings.ttlMs / 20);
     this.#validMs = config.settings.ttlMs - 2 * this.#tickMs;
     if (config.settings.isInternal) return;
-    this.#interrupter = config.context.suspects.onIsolation((reason) => {
+    this.#interrupter = Suspects.of(config.context.env).onIsolation((reason) => {
       // Interrupting a trial could make two suspects interrupt each other forever.
       for (const attempt of this.#running.keys())
         if (attempt !== this.#trial?.attempt) attempt.interrupt('shutdown', reason);
@@ -182,7 +184,7 @@ export class ClaimedJobs<Tx> {
     }
     for (const attempt of crashed) {
       if (!needsIsolation(attempt.job, attempt.history.isolation) || !this.#prefetched.has(attempt)) continue;
-      const reservation = context.suspects.tryOpenTrial();
+      const reservation = Suspects.of(context.env).tryOpenTrial();
       // Without the delay, this job would be claimed again immediately, and would block the suspects behind it.
       if (reservation === undefined) this.#end(attempt, { kind: 'release', delayMs: Math.ceil(settings.ttlMs / 2) });
       else void this.#try(new Trial(attempt, reservation, () => this.#renewNow(attempt)));
@@ -246,7 +248,7 @@ export class ClaimedJobs<Tx> {
         continue;
       }
       const crashes = attempts.reduce((most, { job }) => Math.max(most, job.crashes), 0);
-      const turn = context.suspects.tryEnter(crashes, settings.ttlMs, this.#onRetry);
+      const turn = Suspects.of(context.env).tryEnter(crashes, settings.ttlMs, this.#onRetry);
       if (turn !== undefined) this.#start(attempts, turn, crashes < SUSPECT_CRASHES ? 0 : this.#headStartMs());
       else {
         // The process may not start these jobs now, because it is running a suspect. Release them: another worker may

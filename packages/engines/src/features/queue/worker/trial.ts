@@ -10,7 +10,7 @@
 
 import type { QueueOutcome } from '../../../ports/queue-store.ts';
 import { sleepUnlessAborted } from '../../../runtime/async/time.ts';
-import type { IsolatedTurn } from '../../../runtime/handlers/suspects.ts';
+import { type IsolatedTurn, Suspects } from '../../../runtime/handlers/suspects.ts';
 import type { IsolationNote } from '../../queue-jobs/new-jobs.ts';
 import type { Attempt } from './attempt.ts';
 import { noteOf, roundsOf, SHARED_CRASHES_MAX } from './crashes.ts';
@@ -42,7 +42,8 @@ export class Trial<Tx> implements Disposable {
    */
   async prepare(freeSlot: () => Promise<void>): Promise<'culprit' | 'undecided'> {
     const { job, history, config } = this.attempt;
-    const { env, suspects } = config.context;
+    const { env } = config.context;
+    const suspects = Suspects.of(env);
     const { signal } = this.#ended;
     const rounds = roundsOf(job, this.#previous);
     if (rounds > 0) {
@@ -91,7 +92,11 @@ export class Trial<Tx> implements Disposable {
   async #isolate(): Promise<void> {
     const { context, settings } = this.attempt.config;
     const { signal } = this.#ended;
-    this.#turn = await context.suspects.isolate({ ttlMs: settings.ttlMs, isLastChance: false, signals: [signal] });
+    this.#turn = await Suspects.of(context.env).isolate({
+      ttlMs: settings.ttlMs,
+      isLastChance: false,
+      signals: [signal],
+    });
     if (signal.aborted) this.#turn?.[Symbol.dispose]();
   }
 }

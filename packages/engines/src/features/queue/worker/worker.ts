@@ -12,6 +12,7 @@ import { withTimeout } from '../../../runtime/async/time.ts';
 import type { Context } from '../../../runtime/context.ts';
 import { isOutage, isTransient } from '../../../runtime/errors/classify.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import { Suspects } from '../../../runtime/handlers/suspects.ts';
 import type { Holding } from '../../../runtime/holdings.ts';
 import { REQUEST_TIMEOUT_MS } from '../../../runtime/intercept.ts';
 import { ProcessDirectory } from '../../../runtime/process-directory.ts';
@@ -383,7 +384,7 @@ export class Worker<Tx> implements QueueWorker {
     const { resumesAt, claimMax } = this.#shared.rateLimits;
     if (this.#phase !== 'working' || room <= 0 || this.#now < resumesAt) return undefined;
     const { context, settings } = this.#config;
-    const acceptsSuspect = settings.isInternal ?? context.suspects.isFree;
+    const acceptsSuspect = settings.isInternal ?? Suspects.of(context.env).isFree;
     const { ttlMs, queueConcurrentMax: runningMax, versions, keyQueue } = settings;
     const limit = Math.min(room, claimMax);
     const claimId = randomId(context.env);

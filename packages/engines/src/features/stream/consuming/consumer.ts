@@ -4,6 +4,7 @@
  * snapshot in the response, and the next round then plans from that snapshot. A claim lasts for only one batch, so
  * groups have no membership to rebalance.
  */
+
 import { after, WakeableWait } from '@quorate/env/async';
 import { reasonOf } from '@quorate/patterns/base';
 import { STREAM_HEADER, type StreamNews, type StreamWriteResult } from '../../../ports/stream-store.ts';
@@ -14,6 +15,7 @@ import { followWakeups } from '../../../runtime/async/wakeups.ts';
 import type { Context } from '../../../runtime/context.ts';
 import { isOutage, isTransient } from '../../../runtime/errors/classify.ts';
 import { invalid } from '../../../runtime/errors/engine-error.ts';
+import { Suspects } from '../../../runtime/handlers/suspects.ts';
 import type { Holding } from '../../../runtime/holdings.ts';
 import { join, rejoin } from '../groups.ts';
 import { cursorsOf, type Group, idOf, REMOVED, type Snapshot, writeOf } from '../storage/records.ts';
@@ -81,7 +83,7 @@ export class Consumer<Tx> implements StreamConsumer {
     this.#state = new ConsumerState(config);
     this.#cursors = new KnownCursors(config.group, this.#state.id);
     this.#pause = new WakeableWait(context.env);
-    this.#admission = new Admission(context.suspects, this.#onDue);
+    this.#admission = new Admission(Suspects.of(context.env), this.#onDue);
     this.#planner = new RoundPlanner(config, this.#state, this.#cursors, this.#admission);
     // Registering a `Holding` lets `close()` and SIGTERM interrupt the handlers. When the time for the shutdown is up,
     // `release` ends the claims without waiting for the handlers.
@@ -96,7 +98,7 @@ export class Consumer<Tx> implements StreamConsumer {
         return this.stop();
       },
     };
-    const interrupter = context.suspects.onIsolation((reason) => {
+    const interrupter = Suspects.of(context.env).onIsolation((reason) => {
       // Interrupting a last attempt could make two suspects interrupt each other forever.
       for (const batch of this.#state.batches.values())
         if (batch.outcome === undefined && !isLastAttempt(batch.cursor.value.crashes ?? 0)) batch.interrupt(reason);
