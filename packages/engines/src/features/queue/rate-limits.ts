@@ -80,10 +80,12 @@ export class RateLimits {
       isBucketed: false,
     });
     const counted = { limit: `${QUEUE_LIMIT_PREFIX}${option}/${this.#queue}`, quota, counterOf };
-    const count = (left: Quota) => backend.meters!.consumeWithin(withNumbers(base, quota), 1, left);
-    const consume = () => this.#context.state(EarlierCounts).consume(counted, 1, count);
+    // With one timeout for all requests, slow reads could be followed by a count for a job that was already put off.
+    const timed = <T>(request: () => Promise<T>): Promise<T> =>
+      withTimeout(env, REQUEST_TIMEOUT_MS, `rate limit of queue ${this.#queue}`, request);
+    const count = (left: Quota) => timed(() => backend.meters!.consumeWithin(withNumbers(base, quota), 1, left));
     try {
-      return (await withTimeout(env, REQUEST_TIMEOUT_MS, `rate limit of queue ${this.#queue}`, consume)).waitMs;
+      return (await this.#context.state(EarlierCounts).consume(counted, 1, count, timed)).waitMs;
     } catch (error) {
       const message = `queue ${this.#queue} cannot check its ${option}, so jobs are put off: ${reasonOf(error)}`;
       warnings.once('QUORATE_QUEUE', message, { key: `rate limit ${this.#queue}` });

@@ -54,16 +54,21 @@ export class EarlierCounts {
     this.#history = new QuotaHistory(context);
   }
 
-  /** Calls `send` with the part of the quota that the earlier counters leave. */
+  /**
+   * Calls `send` with the part of the quota that the earlier counters leave.
+   *
+   * @param timed Applies a timeout to reading them. If it rejects, `send` is not called.
+   */
   consume(
     counted: CountedQuota,
     amount: number,
     send: (quota: Quota) => Promise<ConsumeResult>,
+    timed: (read: () => Promise<number>) => Promise<number> = (read) => read(),
   ): Promise<ConsumeResult> {
     const { quota } = counted;
     const earlier = this.#countersOf(counted);
     if (Array.isArray(earlier) && earlier.length === 0) return send(quota);
-    return this.#usedIn(earlier).then(async (used) => {
+    return timed(() => this.#usedIn(earlier)).then(async (used) => {
       if (used === 0) return send(quota);
       const retryMs = Math.min(SHORT_MS, Math.max(RETRY_MIN_MS, RETRY_SHARE * quota.windowMs));
       const max = quota.max - used;
