@@ -19,7 +19,8 @@ export function testSessions(port: () => number): void {
       tx.destroy();
       return pool.end();
     });
-    return { pool, tx, shared: mysql(pool) };
+    // Tests compare whole tables, to which statistics would add records in the background.
+    return { pool, tx, shared: mysql(pool, { stats: false }) };
   };
 
   test('does not acknowledge a write on a connection that was returned to the pool with an open transaction', async () => {
@@ -292,6 +293,8 @@ export function testSessions(port: () => number): void {
 
   test('a message commits or rolls back like an insert, whatever a concurrent branch sends', async () => {
     const { pool, tx, shared } = await opened('ends');
+    // Otherwise the first message would wait for the check for a codec, and the other branch would overtake it.
+    await shared.prepare();
     const send = () => shared.outbox().send({ query: tx.query.bind(tx) }, { key: 'k', body: 1 }, { key: 'k', body: 2 });
     await tx.query("set sql_mode = ''");
     for (const [before, beside, then, status, kept] of [

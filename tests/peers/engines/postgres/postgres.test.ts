@@ -38,7 +38,8 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
 
     test('work that continues in another transaction does not count as done', async () => {
       const { client, close } = driver.open(server.port);
-      const shared = postgres(client, { schema });
+      // The conformance cases have recorded a codec in this schema.
+      const shared = postgres(client, { schema, unencoded: true });
       const restartTransaction = (tx: PostgresClient): unknown =>
         'unsafe' in tx ? tx.unsafe(RESTART_TRANSACTION, []) : tx.query(RESTART_TRANSACTION);
       await expect(shared.once('begun anew', restartTransaction)).rejects.toThrow('remove commit');

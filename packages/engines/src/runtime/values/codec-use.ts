@@ -15,6 +15,8 @@ import type { CodecObserver, Values } from './values.ts';
 
 const KEY = 'values/codec';
 const RETRY_MS = 10_000;
+/** How long a call in a transaction waits for another connection of the pool. */
+const POOL_WAIT_MS = 1000;
 
 /** The requests that may carry a coordinator's first value, with the position of their argument `tx`, if any. */
 const FIRST_WRITES: Readonly<Record<string, number>> = {
@@ -28,7 +30,7 @@ const FIRST_WRITES: Readonly<Record<string, number>> = {
 
 interface Runtime {
   readonly env: EngineEnv;
-  readonly backend: Pick<Backend<unknown>, 'records' | 'joined' | 'isInProcess'>;
+  readonly backend: Pick<Backend<unknown>, 'records' | 'joined' | 'meters' | 'isInProcess'>;
   readonly shutdown: Shutdown;
   readonly values: Values;
 }
@@ -149,13 +151,19 @@ export class CodecUse implements CodecObserver {
     return (tx === undefined ? this.prepare() : this.#readWithin(tx)).then(check);
   }
 
-  /** Another connection may never become free while the caller's transaction is open, so this uses its own. */
+  /**
+   * Prefers another connection, because a read in the caller's transaction would start its snapshot early on MySQL. But
+   * none may become free while that transaction is open.
+   */
   #readWithin(tx: unknown): Promise<void> {
     return this.#readsWithin.getOrInsertComputed(tx, () => {
       const read = async (): Promise<void> => {
         if (!this.#isUnread) return;
-        const record = await this.#context.backend.joined!.records(tx).get(KEY);
-        this.#isRequired ??= record !== undefined;
+        const { joined, meters } = this.#context.backend;
+        const hasOthers = (meters?.pool?.connectionsMax ?? 1) > 1;
+        let isRecorded = hasOthers ? await this.isRecorded(POOL_WAIT_MS).catch(() => undefined) : undefined;
+        isRecorded ??= (await joined!.records(tx).get(KEY)) !== undefined;
+        this.#isRequired ??= isRecorded;
       };
       return read().finally(() => this.#readsWithin.delete(tx));
     });
