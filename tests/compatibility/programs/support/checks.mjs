@@ -7,13 +7,15 @@ const faults = [];
 let comparisons = 0;
 
 /** `isDeepStrictEqual()` does not compare the content of `Temporal` values, so each is replaced by its type and text. */
-function comparable(value) {
+function comparable(value, ancestors = []) {
   if (typeof value !== 'object' || value === null) return value;
   if (value[Symbol.toStringTag]?.startsWith('Temporal.')) return Symbol.for(`${value[Symbol.toStringTag]} ${value}`);
-  if (value instanceof Map || value instanceof Set) return new value.constructor([...value].map(comparable));
-  if (Array.isArray(value)) return value.map(comparable);
+  if (ancestors.includes(value)) return Symbol.for(`circular reference to depth ${ancestors.indexOf(value)}`);
+  const member = (each) => comparable(each, [...ancestors, value]);
+  if (value instanceof Map || value instanceof Set) return new value.constructor([...value].map(member));
+  if (Array.isArray(value)) return value.map(member);
   if (Object.getPrototypeOf(value) !== Object.prototype) return value;
-  return Object.fromEntries(Object.entries(value).map(comparable));
+  return Object.fromEntries(Object.entries(value).map(member));
 }
 
 const shown = (value) => inspect(comparable(value), { depth: 5, breakLength: Infinity, compact: true }).slice(0, 400);
