@@ -10,10 +10,14 @@ test('archives and reports of the first format are read, and later figures are m
   const shared = box.instance();
   for (const [key, value] of Object.entries(records))
     await shared.backend.records.put(key, new TextEncoder().encode(JSON.stringify(value)), 0n);
-  for (const added of [6, 18]) {
+  // No worker runs, so the twelve jobs of the first round are the backlog of the second.
+  for (const { added, backlog } of [
+    { added: 6, backlog: 0 },
+    { added: 18, backlog: 12 },
+  ]) {
     for (const intervalMs of [60_000, 3_600_000])
       expect(await shared.queue('mail').stats({ since: new Date(now - 600_000), intervalMs })).toMatchObject({
-        total: { added, completed: 2, retried: 4, failed: 4, backlog: 0, wait: { count: 10 }, run: { count: 10 } },
+        total: { added, completed: 2, retried: 4, failed: 4, backlog, wait: { count: 10 }, run: { count: 10 } },
         errors: [{ name: 'RangeError', message: 'no user *', facts: {}, count: 8 }],
       });
     expect(JSON.stringify(await shared.queue('mail').stats())).not.toContain('no user 2');
