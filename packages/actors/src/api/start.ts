@@ -71,9 +71,11 @@ export async function startActors<Types extends Readonly<Record<string, AnyActor
     const hosted = settings.clientOnly ? [] : entries.map(([, type]) => type);
     await declareActors(context, settings.group, hosted, running);
     await checkDurable(context);
-    await context.state(CodecUse).admitWork(false);
     const byName = new Map(entries.map(([, type]) => [type.name, type]));
-    const join = (): Promise<ActorSystem> => ActorSystem.start(context, byName, settings, network);
+    const join = async (): Promise<ActorSystem> => {
+      await context.state(CodecUse).admitWork(false);
+      return ActorSystem.start(context, byName, settings, network);
+    };
     return handleOf(context, await context.state(Startup).run('startActors()', join, options), entries, stopping);
   };
   const started = start();
