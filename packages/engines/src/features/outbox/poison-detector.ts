@@ -132,7 +132,7 @@ export class PoisonDetector<Tx> {
     if (this.#turns === 0 && !signal.aborted) this.#warnings.isolating(record.relays - 1);
     const crashesOf = ({ id }: Candidate): number => record.blamed[id] ?? 0;
     // Meanwhile the other messages of the same read join the queue.
-    if (this.#isolation === undefined) await this.#isolate(record);
+    if (this.#isolation === undefined) await this.#isolate();
     while (this.#queue.length > 0 && !signal.aborted) {
       // Suspects go first. One that was blamed for a late crash of its predecessor is then delivered before that
       // recurs.
@@ -148,11 +148,13 @@ export class PoisonDetector<Tx> {
   }
 
   /** The watch starts again afterwards. A relay that has only waited for its turn has not survived anything. */
-  async #isolate({ relays }: CrashRecord): Promise<void> {
+  async #isolate(): Promise<void> {
     const { signal } = this.#over;
     const isFirst = this.#turns === 0;
     if (isFirst) this.#watchTimer?.[Symbol.dispose]();
-    this.#isolation = await Suspects.of(this.#config.context.env).enter(relays - 1, undefined, signal);
+    // One more crash does not dead-letter a message, so the relay need not let other suspects go first.
+    const request = { ttlMs: undefined, isLastChance: false, signals: [signal] };
+    this.#isolation = await Suspects.of(this.#config.context.env).isolate(request);
     if (isFirst && !signal.aborted) this.#watchTimer = this.#surviveAfter(WATCH_MS);
   }
 
