@@ -29,6 +29,15 @@ interface Known {
   others: readonly MaxUse[] | Promise<readonly MaxUse[]>;
 }
 
+interface StoredUses {
+  readonly revision: bigint;
+  readonly nowMs: number;
+  readonly stored: readonly MaxUse[];
+  /** The stored values, other than the caller's, whose counters may still hold calls. */
+  readonly others: readonly MaxUse[];
+}
+
+const keyOf = (limit: string, { windowMs }: Quota): string => `limits/max/${fingerprintOf([[limit, windowMs]])}`;
 const countsForMs = ({ windowMs }: Quota): number => Math.ceil((1 + BUCKET_SHARE) * windowMs + UNCONFIRMED_MS);
 
 export class QuotaHistory {
@@ -39,11 +48,14 @@ export class QuotaHistory {
     this.#context = context;
   }
 
-  /** Returns the other values whose counters may still hold calls. Only the first call for a limit has to wait. */
+  /** Returns the other values whose counters may still hold calls. Only the first calls for a limit have to wait. */
   others(limit: string, quota: Quota): readonly MaxUse[] | Promise<readonly MaxUse[]> {
     const { env, shutdown } = this.#context;
     const [id, readAt] = [`${quota.max} ${quota.windowMs} ${limit}`, env.clock.monotonic()];
     const before = this.#known.get(id);
+    // Calls do not share the first read. A guarded request tells a full pool from an outage only if each call has a
+    // request of its own in the pool's queue.
+    if (before?.others instanceof Promise) return this.#read(limit, quota).then(({ others }) => others);
     if (before !== undefined && readAt - before.readAt < REFRESH_MS) return before.others;
     const confirmed = shutdown.track(withoutAsyncContext(() => this.#confirm(limit, quota)));
     const known: Known = { readAt, others: before?.others ?? confirmed };
@@ -57,19 +69,25 @@ export class QuotaHistory {
     return known.others;
   }
 
+  async #read(limit: string, quota: Quota): Promise<StoredUses> {
+    const { env, backend } = this.#context;
+    const record = await withTimeouts(env, backend.records).get(keyOf(limit, quota));
+    const nowMs = Math.ceil(env.clock.wall());
+    const stored: readonly MaxUse[] = record ? JSON.parse(new TextDecoder().decode(record.value)).uses : [];
+    const others = stored.filter(({ max, atMs }) => max !== quota.max && nowMs < atMs + countsForMs(quota));
+    return { revision: record?.revision ?? 0n, nowMs, stored, others };
+  }
+
   async #confirm(limit: string, quota: Quota): Promise<readonly MaxUse[]> {
     const { env, backend } = this.#context;
     const records = withTimeouts(env, backend.records);
-    const [key, keepMs] = [`limits/max/${fingerprintOf([[limit, quota.windowMs]])}`, countsForMs(quota)];
+    const [key, keepMs] = [keyOf(limit, quota), countsForMs(quota)];
     for (let writes = 1; ; writes++) {
-      const record = await records.get(key);
-      const nowMs = Math.ceil(env.clock.wall());
-      const stored: readonly MaxUse[] = record ? JSON.parse(new TextDecoder().decode(record.value)).uses : [];
-      const others = stored.filter(({ max, atMs }) => max !== quota.max && nowMs < atMs + keepMs);
+      const { revision, nowMs, stored, others } = await this.#read(limit, quota);
       if (stored.some(({ max, atMs }) => max === quota.max && nowMs < atMs + REFRESH_MS)) return others;
       const uses = [{ max: quota.max, atMs: nowMs }, ...others].slice(0, USES_MAX);
       const value = new TextEncoder().encode(JSON.stringify({ format: 1, uses }));
-      const { stored: isStored, ttlApplied } = await records.put(key, value, record?.revision ?? 0n, undefined, keepMs);
+      const { stored: isStored, ttlApplied } = await records.put(key, value, revision, undefined, keepMs);
       if (isStored && !ttlApplied) await records.expire?.(key, keepMs);
       if (isStored || writes === WRITES_MAX) return others;
     }
