@@ -14,7 +14,7 @@ export const experiment: ClusterExperiment = {
     ],
   },
   // With this seed the winner is not also the next node in order, which would make two answers look right.
-  seed: '1',
+  seed: '3',
   nodes: 5,
   beginsMs: 2000,
   endsMs: 4500,
