@@ -426,7 +426,8 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
   }
 
   /**
-   * Erases a finished run with its descendants, and frees its id. Returns false if the run does not exist.
+   * Erases a finished run with its descendants and refused signals, and frees its id. Returns false if there was neither
+   * a run nor such a signal.
    *
    * Rejects with `refused` and the reason `run-unfinished` if the run or a descendant has not finished. A call that
    * rejects may have erased only some of the runs, so fix the cause and call `delete()` again.
@@ -434,8 +435,9 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
   async delete(id: string): Promise<boolean> {
     const job = await this.#job(id);
     // Signals may have outlived their run, or never found one.
-    if (job === undefined && this.store.seen === undefined) await deleteDeadLetters(this.store, [this.jobId(id)]);
-    return job !== undefined && this.store.isSeen(job) && (await deleteRuns(this.store, [job])) > 0;
+    if (job === undefined)
+      return this.store.seen === undefined && (await deleteDeadLetters(this.store, [this.jobId(id)])) > 0;
+    return this.store.isSeen(job) && (await deleteRuns(this.store, [job])) > 0;
   }
 
   /** @internal */

@@ -15,9 +15,13 @@ const targetOf = (store: RunStore, name: string): Target => ({
   request: (send) => store.call(send),
 });
 
-/** A refused start stays. It is other work with the same id, which can be redriven once the deletion has freed that id. */
-export async function deleteDeadLetters(store: RunStore, jobIds: readonly string[]): Promise<void> {
+/**
+ * Returns how many it has deleted. A refused start stays. It is other work with the same id, which can be redriven once
+ * the deletion has freed that id.
+ */
+export async function deleteDeadLetters(store: RunStore, jobIds: readonly string[]): Promise<number> {
   const { port, context, signalQueue } = store;
+  let deleted = 0;
   for (const name of [signalQueue.name, actionQueueOf(store.queue)]) {
     if ((await store.call(() => port.counts(name, 1))).dead === 0) continue;
     const isSignal = ({ data }: StoredQueueJob): boolean => {
@@ -30,10 +34,13 @@ export async function deleteDeadLetters(store: RunStore, jobIds: readonly string
       while (left.length > 0) {
         const some = left.splice(0, SIGNALS_PER_READ);
         const ids = (await store.call(() => port.get(name, some))).filter(isSignal).map(({ id }) => id);
-        if (ids.length > 0) await store.call(() => port.delete(name, ids, 'dead'));
+        if (ids.length === 0) continue;
+        await store.call(() => port.delete(name, ids, 'dead'));
+        deleted += ids.length;
       }
     });
   }
+  return deleted;
 }
 
 /**
