@@ -42,18 +42,18 @@ import { Stream } from './features/stream/stream.ts';
 import { WITHIN } from './features/transactions/signatures.ts';
 import { runTransaction } from './features/transactions/transaction.ts';
 import { Within } from './features/transactions/within.ts';
-import type { AnyWorkflowContract } from './features/workflow/contract.ts';
 import {
   openWorkflow,
   type WorkflowClientOf,
   type WorkflowFunctionOf,
   type WorkflowOf,
   type WorkflowOptionsOf,
-} from './features/workflow/open.ts';
-import type { WorkflowClientOptions, WorkflowOptions } from './features/workflow/options.ts';
-import type { WorkflowSignals } from './features/workflow/schemas.ts';
-import type { WorkflowFunction } from './features/workflow/scope.ts';
-import type { Workflow } from './features/workflow/workflow.ts';
+} from './features/workflow/api/open.ts';
+import type { Workflow } from './features/workflow/api/workflow.ts';
+import type { AnyWorkflowContract } from './features/workflow/definition/contract.ts';
+import type { WorkflowClientOptions, WorkflowOptions } from './features/workflow/definition/options.ts';
+import type { WorkflowSignals } from './features/workflow/definition/schemas.ts';
+import type { WorkflowFunction } from './features/workflow/definition/scope.ts';
 import { EngineError } from './runtime/errors/engine-error.ts';
 import { Startup } from './runtime/startup.ts';
 import { checkCalls, checkName } from './runtime/validation/arguments.ts';

@@ -147,33 +147,28 @@ export type {
 } from './features/stream/status.ts';
 export type { Stream, StreamAdmin } from './features/stream/stream.ts';
 export type { Within } from './features/transactions/within.ts';
-export type { WorkflowClient } from './features/workflow/client.ts';
-export {
-  type AnyWorkflowContract,
-  defineWorkflow,
-  type WorkflowContract,
-  type WorkflowSchemas,
-  type WorkflowTypeOf,
-} from './features/workflow/contract.ts';
-export type { AdminWorkflow } from './features/workflow/control/admin-workflow.ts';
-export type { WorkflowPlannedCall, WorkflowRedrivePlan } from './features/workflow/control/redrive-plan.ts';
-export type { WorkflowTriggerAction } from './features/workflow/events/run-actions.ts';
-export type { WorkflowRedriveAllOptions } from './features/workflow/finding/bulk.ts';
-export type {
-  WorkflowCountOptions,
-  WorkflowFindOptions,
-  WorkflowListFilter,
-  WorkflowRunFilter,
-  WorkflowRunPage,
-} from './features/workflow/finding/filter.ts';
-export type { WorkflowRunCounts } from './features/workflow/finding/queries.ts';
+export type { AdminWorkflow } from './features/workflow/api/admin-workflow.ts';
+export type { WorkflowClient } from './features/workflow/api/client.ts';
 export type {
   WorkflowClientOf,
   WorkflowFunctionOf,
   WorkflowOf,
   WorkflowOptionsOf,
   WorkflowScopeOf,
-} from './features/workflow/open.ts';
+} from './features/workflow/api/open.ts';
+export type { WorkflowHistory, WorkflowReplayReport } from './features/workflow/api/replay.ts';
+export type { WorkflowRuns } from './features/workflow/api/runs.ts';
+export type { Workflow } from './features/workflow/api/workflow.ts';
+export type { WorkflowRedriveAllOptions } from './features/workflow/control/bulk.ts';
+export type { WorkflowPlannedCall, WorkflowRedrivePlan } from './features/workflow/control/redrive-plan.ts';
+export type { WorkflowTriggerAction } from './features/workflow/control/triggers/run-actions.ts';
+export {
+  type AnyWorkflowContract,
+  defineWorkflow,
+  type WorkflowContract,
+  type WorkflowSchemas,
+  type WorkflowTypeOf,
+} from './features/workflow/definition/contract.ts';
 export type {
   WorkflowClientOptions,
   WorkflowOptions,
@@ -182,15 +177,7 @@ export type {
   WorkflowSignalOptions,
   WorkflowStartOptions,
   WorkflowWorkOptions,
-} from './features/workflow/options.ts';
-export type { WorkflowChunk, WorkflowOutputOptions } from './features/workflow/output/reader.ts';
-export type {
-  WorkflowRunInfo,
-  WorkflowRunState,
-  WorkflowRunSummary,
-  WorkflowStepInfo,
-} from './features/workflow/run-info.ts';
-export type { WorkflowRuns } from './features/workflow/runs.ts';
+} from './features/workflow/definition/options.ts';
 export type {
   WorkflowChunkInput,
   WorkflowChunkValue,
@@ -204,7 +191,7 @@ export type {
   WorkflowSignalInput,
   WorkflowSignals,
   WorkflowSignalValue,
-} from './features/workflow/schemas.ts';
+} from './features/workflow/definition/schemas.ts';
 export type {
   WorkflowAttempt,
   WorkflowAttemptOptions,
@@ -221,9 +208,22 @@ export type {
   WorkflowTransactionOptions,
   WorkflowUndo,
   WorkflowWaitOptions,
-} from './features/workflow/scope.ts';
-export type { WorkflowHistory, WorkflowReplayReport } from './features/workflow/versions/replay.ts';
-export type { Workflow } from './features/workflow/workflow.ts';
+} from './features/workflow/definition/scope.ts';
+export type {
+  WorkflowCountOptions,
+  WorkflowFindOptions,
+  WorkflowListFilter,
+  WorkflowRunFilter,
+  WorkflowRunPage,
+} from './features/workflow/queries/filter.ts';
+export type { WorkflowChunk, WorkflowOutputOptions } from './features/workflow/queries/output-reader.ts';
+export type { WorkflowRunCounts } from './features/workflow/queries/queries.ts';
+export type {
+  WorkflowRunInfo,
+  WorkflowRunState,
+  WorkflowRunSummary,
+  WorkflowStepInfo,
+} from './features/workflow/queries/run-info.ts';
 export { type GracefulShutdownOptions, gracefulShutdown } from './integrations/http/graceful-shutdown.ts';
 export { requestTransaction } from './integrations/http/idempotency/exchange.ts';
 export { type ClearIdempotencyKeyOptions, clearIdempotencyKey } from './integrations/http/idempotency/keys.ts';

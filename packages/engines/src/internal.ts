@@ -23,15 +23,15 @@ export { describeErrorGroup, errorGroupOf } from './features/stats/error-groups.
 export { writeStats } from './features/stats/samples.ts';
 export type { StatsSample } from './features/stats/types.ts';
 export { deleteSeenEvents } from './features/stream/storage/removal.ts';
-export { isContract } from './features/workflow/contract.ts';
+export { SeenRuns } from './features/workflow/api/seen-runs.ts';
 export { type OperatorSignal, signalAsOperator } from './features/workflow/control/operator-signals.ts';
-export { SeenRuns } from './features/workflow/finding/seen-runs.ts';
-export { JOB_STATES } from './features/workflow/run-info.ts';
+export { isContract } from './features/workflow/definition/contract.ts';
+export { JOB_STATES } from './features/workflow/queries/run-info.ts';
 export {
   jobIdOf as jobIdOfRun,
   queueOf as queueOfWorkflow,
   signalQueueOf,
-} from './features/workflow/storage/format.ts';
+} from './features/workflow/storage/format/run.ts';
 export { ServerDrain } from './integrations/http/server-drain.ts';
 export { hostsOf, OpenError, parseBackendUrl, userOf, withoutSecrets } from './open/url.ts';
 export { INTAKE_PREFIX } from './ports/queue-intake.ts';

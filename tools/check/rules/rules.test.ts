@@ -72,12 +72,12 @@ describe('layers', () => {
 
   const features = 'packages/engines/src/features';
   test('reports a feature that imports a higher feature', () => {
-    const bad = { [`${features}/schedule/a.ts`]: "import { b } from '../workflow/finding/b.ts';" };
+    const bad = { [`${features}/schedule/a.ts`]: "import { b } from '../workflow/queries/b.ts';" };
     const good = {
-      [`${features}/workflow/finding/b.ts`]: "import '../../schedule/a.ts';",
+      [`${features}/workflow/queries/b.ts`]: "import '../../schedule/a.ts';",
       [`${features}/schedule/a.ts`]: "import '../calendar/c.ts'; import '../../runtime/queue/d.ts';",
     };
-    shows(layers, bad, `schedule imports ${features}/workflow/finding/b.ts from a higher layer`, good);
+    shows(layers, bad, `schedule imports ${features}/workflow/queries/b.ts from a higher layer`, good);
   });
   test('reports a feature that belongs to no layer', () =>
     shows(layers, { [`${features}/new/a.ts`]: '' }, 'is in no layer', { 'packages/engines/src/runtime/a.ts': '' }));

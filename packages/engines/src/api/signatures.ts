@@ -19,7 +19,7 @@ import type { SettingsOptions } from '../features/registry/settings.ts';
 import type { SagaOptions } from '../features/saga/sagas.ts';
 import type { SemaphoreOptions } from '../features/semaphore/semaphore.ts';
 import type { StreamOptions } from '../features/stream/options.ts';
-import type { WorkflowOptions } from '../features/workflow/options.ts';
+import type { WorkflowOptions } from '../features/workflow/definition/options.ts';
 import { type Boundary, boundaryOf } from '../runtime/validation/arguments.ts';
 import type { CloseOptions } from './close-options.ts';
 

@@ -6,12 +6,17 @@ import type { SagaOptions, Sagas } from '../features/saga/sagas.ts';
 import type { Step } from '../features/saga/steps.ts';
 import type { StreamOptions } from '../features/stream/options.ts';
 import type { Stream } from '../features/stream/stream.ts';
-import type { AnyWorkflowContract } from '../features/workflow/contract.ts';
-import type { WorkflowClientOf, WorkflowFunctionOf, WorkflowOf, WorkflowOptionsOf } from '../features/workflow/open.ts';
-import type { WorkflowClientOptions, WorkflowOptions } from '../features/workflow/options.ts';
-import type { WorkflowSignals } from '../features/workflow/schemas.ts';
-import type { WorkflowFunction } from '../features/workflow/scope.ts';
-import type { Workflow } from '../features/workflow/workflow.ts';
+import type {
+  WorkflowClientOf,
+  WorkflowFunctionOf,
+  WorkflowOf,
+  WorkflowOptionsOf,
+} from '../features/workflow/api/open.ts';
+import type { Workflow } from '../features/workflow/api/workflow.ts';
+import type { AnyWorkflowContract } from '../features/workflow/definition/contract.ts';
+import type { WorkflowClientOptions, WorkflowOptions } from '../features/workflow/definition/options.ts';
+import type { WorkflowSignals } from '../features/workflow/definition/schemas.ts';
+import type { WorkflowFunction } from '../features/workflow/definition/scope.ts';
 import type { StoredInput, StoredValue } from '../runtime/values/stored.ts';
 
 /**

@@ -1,6 +1,6 @@
 /** Cases for finding jobs and runs by the time at which they finished. */
 import type { QueueListFilter } from '../features/queue/options.ts';
-import type { WorkflowFindOptions } from '../features/workflow/finding/filter.ts';
+import type { WorkflowFindOptions } from '../features/workflow/queries/filter.ts';
 import { sleep } from '../runtime/async/time.ts';
 import { expectCode, expectEqual } from './expect.ts';
 import { COMPLETE, storeCase } from './queues/queue-worker.ts';

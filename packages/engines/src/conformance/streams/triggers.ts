@@ -1,7 +1,7 @@
 /** Cases for `workflow.on()` and `queue.on()`. */
 import type { StreamConsumer } from '../../features/stream/consuming/stream-consumer.ts';
 import type { StreamEvent } from '../../features/stream/events.ts';
-import type { WorkflowTriggerAction } from '../../features/workflow/events/run-actions.ts';
+import type { WorkflowTriggerAction } from '../../features/workflow/control/triggers/run-actions.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import { expectCode, expectEqual } from '../expect.ts';
 import type { QueueWorld } from '../queues/queue-case.ts';

@@ -1,7 +1,7 @@
 /** Cases for workflows whose workers have different code. */
 import { newJob } from '../../features/queue-jobs/new-jobs.ts';
-import type { WorkflowScope } from '../../features/workflow/scope.ts';
-import { jobIdOf, queueOf } from '../../features/workflow/storage/format.ts';
+import type { WorkflowScope } from '../../features/workflow/definition/scope.ts';
+import { jobIdOf, queueOf } from '../../features/workflow/storage/format/run.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import { expectEqual } from '../expect.ts';
 import { type EngineCase, withClients } from '../subject.ts';

@@ -1,6 +1,7 @@
 /** Cases for finding, counting, changing and deleting many runs. */
-import type { WorkflowFindOptions } from '../../features/workflow/finding/filter.ts';
-import type { WorkflowRuns } from '../../features/workflow/runs.ts';
+
+import type { WorkflowRuns } from '../../features/workflow/api/runs.ts';
+import type { WorkflowFindOptions } from '../../features/workflow/queries/filter.ts';
 import { expectCode, expectEqual } from '../expect.ts';
 import { HOUR_MS } from '../queues/queue-worker.ts';
 import type { EngineCase } from '../subject.ts';

@@ -1,6 +1,7 @@
 /** Cases for signals to a run that may not exist, or may have finished. */
-import type { WorkflowSignalOptions } from '../../features/workflow/options.ts';
-import type { WorkflowRuns } from '../../features/workflow/runs.ts';
+
+import type { WorkflowRuns } from '../../features/workflow/api/runs.ts';
+import type { WorkflowSignalOptions } from '../../features/workflow/definition/options.ts';
 import { expectCode, expectEqual } from '../expect.ts';
 import type { QueueWorld } from '../queues/queue-case.ts';
 import type { EngineCase } from '../subject.ts';

@@ -1,9 +1,9 @@
 /** Cases for the limits of steps, and for the progress and the output of runs. */
 
+import type { WorkflowScope } from '../../features/workflow/definition/scope.ts';
 import { linesOf } from '../../features/workflow/execution/steps/step-lines.ts';
-import type { WorkflowChunk } from '../../features/workflow/output/reader.ts';
-import type { WorkflowScope } from '../../features/workflow/scope.ts';
-import { TICKET_QUEUE } from '../../features/workflow/storage/format.ts';
+import type { WorkflowChunk } from '../../features/workflow/queries/output-reader.ts';
+import { TICKET_QUEUE } from '../../features/workflow/storage/format/run.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import type { EngineError } from '../../runtime/errors/engine-error.ts';
 import { expectEqual, expectThat } from '../expect.ts';

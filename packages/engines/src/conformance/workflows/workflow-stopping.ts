@@ -1,5 +1,5 @@
 /** Cases for what `cancel()`, `terminate()` and a lost race reach. */
-import type { WorkflowScope } from '../../features/workflow/scope.ts';
+import type { WorkflowScope } from '../../features/workflow/definition/scope.ts';
 import { expectEqual } from '../expect.ts';
 import { HOUR_MS } from '../queues/queue-worker.ts';
 import type { EngineCase } from '../subject.ts';

@@ -18,7 +18,7 @@ import { allStats } from '../stats/stats.ts';
 import type { AllStatsOptions, NamedStats } from '../stats/types.ts';
 import { type StreamStatus, statusesOf, streamNames } from '../stream/status.ts';
 import { Stream, type StreamAdmin } from '../stream/stream.ts';
-import { AdminWorkflow } from '../workflow/control/admin-workflow.ts';
+import { AdminWorkflow } from '../workflow/api/admin-workflow.ts';
 import { PlainTextGuard } from './plain-text.ts';
 
 /** Options of the methods of {@link Admin}. */

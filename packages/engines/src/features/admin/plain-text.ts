@@ -8,7 +8,7 @@ import { CodecUse } from '../../runtime/values/codec-use.ts';
 import { isTrivial } from '../../runtime/values/values.ts';
 import type { Queue } from '../queue/queue.ts';
 import type { Schedules } from '../schedule/schedules.ts';
-import type { AdminWorkflow } from '../workflow/control/admin-workflow.ts';
+import type { AdminWorkflow } from '../workflow/api/admin-workflow.ts';
 
 /** For each method that stores values, a function that finds them in its arguments. */
 type Writers<T> = { readonly [Name in keyof T]?: (...args: unknown[]) => readonly unknown[] };

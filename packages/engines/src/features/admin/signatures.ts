@@ -5,7 +5,7 @@ import { type ExposedClass, exposedClass } from '../../runtime/validation/argume
 import { QUEUE } from '../queue/signatures.ts';
 import { STATS_OPTIONS } from '../stats/stats.ts';
 import { STREAM } from '../stream/signatures.ts';
-import { ADMIN_WORKFLOW } from '../workflow/signatures.ts';
+import { ADMIN_WORKFLOW } from '../workflow/api/signatures.ts';
 import { Admin } from './admin.ts';
 
 const OPTIONS = { timeoutMs: true } as const;

@@ -3,7 +3,7 @@ import { INTAKE_PREFIX } from '../../ports/queue-intake.ts';
 import { ACTIONS_PREFIX } from '../queue/producer/stored-actions.ts';
 import { TIMER_QUEUE_PREFIX } from '../schedule/store.ts';
 import { DEADLINE_QUEUE_PREFIX } from '../workflow/storage/deadline-jobs.ts';
-import { QUEUE_PREFIX, signalQueueOf, TICKET_QUEUE } from '../workflow/storage/format.ts';
+import { QUEUE_PREFIX, signalQueueOf, TICKET_QUEUE } from '../workflow/storage/format/run.ts';
 
 const INTAKE_PREFIXES = [INTAKE_PREFIX, signalQueueOf(''), ACTIONS_PREFIX];
 const TIMER_PREFIXES = [TIMER_QUEUE_PREFIX, DEADLINE_QUEUE_PREFIX, TICKET_QUEUE];

@@ -6,7 +6,7 @@ import { checkAbove, checkInteger } from '../../runtime/validation/arguments.ts'
 import { companionQueueOf } from '../queue-jobs/companion-queues.ts';
 import { queueStoreOf } from '../queue-jobs/store.ts';
 import { scheduleOwners, TIMER_QUEUE_PREFIX } from '../schedule/store.ts';
-import { QUEUE_PREFIX } from '../workflow/storage/format.ts';
+import { QUEUE_PREFIX } from '../workflow/storage/format/run.ts';
 import { countEach } from './counting.ts';
 import type { QueuesOptions } from './queues.ts';
 

@@ -1,7 +1,7 @@
 import type { Context } from '../../runtime/context.ts';
-import { Backfills } from '../workflow/finding/backfill.ts';
-import { countAll, type WorkflowRunCounts } from '../workflow/finding/queries.ts';
-import { QUEUE_PREFIX } from '../workflow/storage/format.ts';
+import { Backfills } from '../workflow/queries/backfill.ts';
+import { countAll, type WorkflowRunCounts } from '../workflow/queries/queries.ts';
+import { QUEUE_PREFIX } from '../workflow/storage/format/run.ts';
 import { RunStores } from '../workflow/storage/run-store.ts';
 import { countEach } from './counting.ts';
 import { listQueues, type QueuesOptions } from './queues.ts';

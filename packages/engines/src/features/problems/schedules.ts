@@ -1,6 +1,6 @@
 import { readEach } from '../../runtime/async/read-each.ts';
 import { listSchedules, type ScheduleStatus } from '../inspection/schedules.ts';
-import { queueOf } from '../workflow/storage/format.ts';
+import { queueOf } from '../workflow/storage/format/run.ts';
 import { CHECKS_AT_ONCE, type Check, COUNT_MAX, type Finding, LATE, LATE_MS, symptom, tally } from './check.ts';
 import { failedSchedules } from './failed-schedules.ts';
 

@@ -16,11 +16,11 @@ import type { Schedules, SchedulesWithin } from '../schedule/schedules.ts';
 import type { StreamEntry } from '../stream/events.ts';
 import type { StreamAppendOptions } from '../stream/options.ts';
 import type { Stream } from '../stream/stream.ts';
-import type { WorkflowClient } from '../workflow/client.ts';
-import type { WorkflowSignalOptions, WorkflowStartOptions } from '../workflow/options.ts';
-import type { WorkflowRuns } from '../workflow/runs.ts';
-import type { WorkflowSignalArguments, WorkflowSignalInput } from '../workflow/schemas.ts';
-import type { Workflow } from '../workflow/workflow.ts';
+import type { WorkflowClient } from '../workflow/api/client.ts';
+import type { WorkflowRuns } from '../workflow/api/runs.ts';
+import type { Workflow } from '../workflow/api/workflow.ts';
+import type { WorkflowSignalOptions, WorkflowStartOptions } from '../workflow/definition/options.ts';
+import type { WorkflowSignalArguments, WorkflowSignalInput } from '../workflow/definition/schemas.ts';
 
 /**
  * Writes that commit or roll back with a synchronous transaction, as on SQLite. The methods return their results

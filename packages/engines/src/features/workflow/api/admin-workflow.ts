@@ -1,5 +1,5 @@
-import { WorkflowClient } from '../client.ts';
-import type { WorkflowStartOptions } from '../options.ts';
+import type { WorkflowStartOptions } from '../definition/options.ts';
+import { WorkflowClient } from './client.ts';
 
 /** Starts and controls the runs of a workflow without its code or contract. Get it from `shared.admin.workflow()`. */
 export class AdminWorkflow<Tx = never> extends WorkflowClient<unknown, unknown, Tx> {

@@ -1,17 +1,17 @@
-import type { Context } from '../../runtime/context.ts';
+import type { Context } from '../../../runtime/context.ts';
 import {
   type StreamReference,
   startTrigger,
   type TriggerFunction,
   type TriggerOptions,
-} from '../queue/producer/triggers.ts';
-import type { StreamConsumer } from '../stream/consuming/stream-consumer.ts';
-import { type CheckedSchemas, checkSchemas, type WorkflowSchemas } from './contract.ts';
-import type { WorkflowTriggerAction } from './events/run-actions.ts';
-import type { WorkflowClientOptions, WorkflowStartOptions } from './options.ts';
+} from '../../queue/producer/triggers.ts';
+import type { StreamConsumer } from '../../stream/consuming/stream-consumer.ts';
+import { ANY_VERSION } from '../control/any-version.ts';
+import type { WorkflowTriggerAction } from '../control/triggers/run-actions.ts';
+import { type CheckedSchemas, checkSchemas, type WorkflowSchemas } from '../definition/contract.ts';
+import type { WorkflowClientOptions, WorkflowStartOptions } from '../definition/options.ts';
+import type { WorkflowSignals } from '../definition/schemas.ts';
 import { WorkflowRuns } from './runs.ts';
-import type { WorkflowSignals } from './schemas.ts';
-import { ANY_VERSION } from './versions/any-version.ts';
 import { Workflow } from './workflow.ts';
 
 /** Starts and controls the runs of a workflow without its code. Get it from `shared.workflow(contract)`. */

@@ -1,8 +1,8 @@
 /** What authors and operators of workflows are told after a common mistake. */
 import { expect, expectTypeOf, test } from 'vitest';
-import type { TypedCoordinator } from '../../api/typed-coordinator.ts';
-import type { WorkflowScope } from './scope.ts';
-import { DAY, simulated, untilAborted } from './workflow.fixture.ts';
+import type { TypedCoordinator } from '../../../api/typed-coordinator.ts';
+import type { WorkflowScope } from '../definition/scope.ts';
+import { DAY, simulated, untilAborted } from '../workflow.fixture.ts';
 
 test('a rejection that the function leaves unhandled is reported, and ends no process', () =>
   simulated(async ({ shared, warnings }) => {

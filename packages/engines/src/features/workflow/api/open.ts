@@ -1,12 +1,12 @@
 /** Implements `shared.workflow()`, which takes a name or a contract, with or without a function. */
-import type { Context } from '../../runtime/context.ts';
-import { invalid } from '../../runtime/errors/engine-error.ts';
-import { checkKnown, type Names } from '../../runtime/validation/arguments.ts';
-import type { StoredValue } from '../../runtime/values/stored.ts';
+import type { Context } from '../../../runtime/context.ts';
+import { invalid } from '../../../runtime/errors/engine-error.ts';
+import { checkKnown, type Names } from '../../../runtime/validation/arguments.ts';
+import type { StoredValue } from '../../../runtime/values/stored.ts';
+import { type AnyWorkflowContract, isContract, type WorkflowTypeOf } from '../definition/contract.ts';
+import type { WorkflowClientOptions, WorkflowOptions } from '../definition/options.ts';
+import type { WorkflowFunction, WorkflowScope } from '../definition/scope.ts';
 import { WorkflowClient } from './client.ts';
-import { type AnyWorkflowContract, isContract, type WorkflowTypeOf } from './contract.ts';
-import type { WorkflowClientOptions, WorkflowOptions } from './options.ts';
-import type { WorkflowFunction, WorkflowScope } from './scope.ts';
 import { WORKFLOW, WORKFLOW_CLIENT } from './signatures.ts';
 import { Workflow } from './workflow.ts';
 

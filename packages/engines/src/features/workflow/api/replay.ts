@@ -6,12 +6,12 @@ import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { isSameValue } from '../../../runtime/values/compare.ts';
 import { WITHOUT_CODEC } from '../../../runtime/values/values.ts';
 import { pendingRedrive } from '../control/redrive-plan.ts';
+import type { Definition } from '../definition/options.ts';
 import { describeDefect, FunctionHost } from '../execution/function/function-host.ts';
 import { checkedResult } from '../execution/function/outgoing-values.ts';
 import { seedOf } from '../execution/function/random.ts';
-import type { Definition } from '../options.ts';
-import { type Entry, FORMAT, type Outcome, type RunData, runDataOf } from '../storage/format.ts';
-import { packItem, unpackItem } from '../storage/records.ts';
+import { packItem, unpackItem } from '../storage/format/records.ts';
+import { type Entry, FORMAT, type Outcome, type RunData, runDataOf } from '../storage/format/run.ts';
 
 /** Everything that a replay of one run needs, as plain JSON. Keep it as a test fixture. It contains the run's data. */
 export interface WorkflowHistory {

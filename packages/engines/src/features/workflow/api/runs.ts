@@ -1,28 +1,43 @@
-import type { StoredQueueJob } from '../../ports/queue-store.ts';
-import { withTimeout } from '../../runtime/async/time.ts';
-import type { Context } from '../../runtime/context.ts';
-import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
-import { errorFromDetails } from '../../runtime/errors/error-details.ts';
-import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
-import { checkAbove, checkInteger, checkName } from '../../runtime/validation/arguments.ts';
-import type { Reading } from '../../runtime/values/values.ts';
-import type { Seen } from '../queue/management/seen-jobs.ts';
-import type { QueueListOptions, QueueResultOptions } from '../queue/options.ts';
-import { Schedules } from '../schedule/schedules.ts';
-import { partOf, statsOf } from '../stats/stats.ts';
-import type { Stats, WorkflowStatsOptions } from '../stats/types.ts';
-import { committedRun, startCommitted } from './committed-starts.ts';
-import { scheduleTargetOf } from './companions.ts';
-import { type CheckedSchemas, checkWorkflowName } from './contract.ts';
-import { applyProposal, proposalFor } from './control/redrive.ts';
-import type { WorkflowRedrivePlan } from './control/redrive-plan.ts';
-import { Request, type RequestTarget } from './control/requests.ts';
-import { SignalSender } from './control/signal-sender.ts';
-import { terminate } from './control/terminate.ts';
-import { cancelRuns, redriveRuns, type WorkflowRedriveAllOptions } from './finding/bulk.ts';
-import { BulkRunStore } from './finding/bulk-store.ts';
-import { deleteRuns } from './finding/deletion.ts';
-import { examplesOfRuns } from './finding/failed-runs.ts';
+import type { StoredQueueJob } from '../../../ports/queue-store.ts';
+import { withTimeout } from '../../../runtime/async/time.ts';
+import type { Context } from '../../../runtime/context.ts';
+import { EngineError, invalid, shown } from '../../../runtime/errors/engine-error.ts';
+import { errorFromDetails } from '../../../runtime/errors/error-details.ts';
+import { REQUEST_TIMEOUT_MS } from '../../../runtime/intercept.ts';
+import { checkAbove, checkInteger, checkName } from '../../../runtime/validation/arguments.ts';
+import type { Reading } from '../../../runtime/values/values.ts';
+import type { Seen } from '../../queue/management/seen-jobs.ts';
+import type { QueueListOptions, QueueResultOptions } from '../../queue/options.ts';
+import { Schedules } from '../../schedule/schedules.ts';
+import { partOf, statsOf } from '../../stats/stats.ts';
+import type { Stats, WorkflowStatsOptions } from '../../stats/types.ts';
+import { startAnyVersion } from '../control/any-version.ts';
+import { cancelRuns, redriveRuns, type WorkflowRedriveAllOptions } from '../control/bulk.ts';
+import { BulkRunStore } from '../control/bulk-store.ts';
+import { scheduleTargetOf } from '../control/companions.ts';
+import { deleteRuns } from '../control/deletion.ts';
+import { deleteDeadLetters } from '../control/leftovers.ts';
+import { applyProposal, proposalFor } from '../control/redrive.ts';
+import type { WorkflowRedrivePlan } from '../control/redrive-plan.ts';
+import { Request, type RequestTarget } from '../control/requests.ts';
+import { SignalSender } from '../control/signal-sender.ts';
+import { terminate } from '../control/terminate.ts';
+import { type CheckedSchemas, checkWorkflowName } from '../definition/contract.ts';
+import type {
+  Definition,
+  WorkflowRedriveOptions,
+  WorkflowRequestOptions,
+  WorkflowSignalOptions,
+} from '../definition/options.ts';
+import type {
+  WorkflowChunkValue,
+  WorkflowReplyValue,
+  WorkflowRequestArguments,
+  WorkflowSignalArguments,
+  WorkflowSignalInput,
+  WorkflowSignals,
+} from '../definition/schemas.ts';
+import { examplesOfRuns } from '../queries/failed-runs.ts';
 import {
   checkState,
   orderedQueryOf,
@@ -31,12 +46,10 @@ import {
   type WorkflowFindOptions,
   type WorkflowRunFilter,
   type WorkflowRunPage,
-} from './finding/filter.ts';
-import { deleteDeadLetters } from './finding/leftovers.ts';
-import { countRuns, findPage, type WorkflowRunCounts } from './finding/queries.ts';
-import { checkTags } from './finding/terms.ts';
-import type { Definition, WorkflowRedriveOptions, WorkflowRequestOptions, WorkflowSignalOptions } from './options.ts';
-import { readOutput, type WorkflowChunk, type WorkflowOutputOptions } from './output/reader.ts';
+} from '../queries/filter.ts';
+import { MissingVersions } from '../queries/missing-versions.ts';
+import { readOutput, type WorkflowChunk, type WorkflowOutputOptions } from '../queries/output-reader.ts';
+import { countRuns, findPage, type WorkflowRunCounts } from '../queries/queries.ts';
 import {
   abridged,
   JOB_STATES,
@@ -46,23 +59,15 @@ import {
   type WorkflowRunInfo,
   type WorkflowRunState,
   type WorkflowRunSummary,
-} from './run-info.ts';
-import type {
-  WorkflowChunkValue,
-  WorkflowReplyValue,
-  WorkflowRequestArguments,
-  WorkflowSignalArguments,
-  WorkflowSignalInput,
-  WorkflowSignals,
-} from './schemas.ts';
-import { cancelMessage, jobIdOf } from './storage/format.ts';
-import type { PostResult } from './storage/inbox-writer.ts';
-import { rejectionsOf } from './storage/replies.ts';
-import { RunStore, RunStores } from './storage/run-store.ts';
-import { READ_MAX_LENGTH, snapshotOf } from './storage/snapshot.ts';
-import { giveUpFailedRun } from './storage/start-with.ts';
-import { startAnyVersion } from './versions/any-version.ts';
-import { MissingVersions } from './versions/missing-versions.ts';
+} from '../queries/run-info.ts';
+import { committedRun, startCommitted } from '../storage/committed-starts.ts';
+import { cancelMessage, jobIdOf } from '../storage/format/run.ts';
+import { checkTags } from '../storage/format/terms.ts';
+import type { PostResult } from '../storage/inbox-writer.ts';
+import { rejectionsOf } from '../storage/replies.ts';
+import { RunStore, RunStores } from '../storage/run-store.ts';
+import { READ_MAX_LENGTH, snapshotOf } from '../storage/snapshot.ts';
+import { giveUpFailedRun } from '../storage/start-with.ts';
 
 /**
  * The most time that `result()` spends after a timeout to find out why the run is unfinished, for the error message.

@@ -2,10 +2,10 @@
 import type { Context } from '../../../runtime/context.ts';
 import { REQUEST_TIMEOUT_MS } from '../../../runtime/intercept.ts';
 import type { Seen } from '../../queue/management/seen-jobs.ts';
-import { WorkflowRuns } from '../runs.ts';
-import { deleteRuns } from './deletion.ts';
-import { queryOf, type WorkflowRunFilter } from './filter.ts';
-import { groupsOf } from './queries.ts';
+import { deleteRuns } from '../control/deletion.ts';
+import { queryOf, type WorkflowRunFilter } from '../queries/filter.ts';
+import { groupsOf } from '../queries/queries.ts';
+import { WorkflowRuns } from './runs.ts';
 
 /** A `WorkflowRuns` that cancels, redrives and deletes only the runs that `seen` selects. */
 export class SeenRuns extends WorkflowRuns {

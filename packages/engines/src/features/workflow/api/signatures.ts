@@ -1,16 +1,16 @@
 /** The signatures of the public methods of workflows. */
 
 import { ANY, Defined, FILTER, INTERNAL, rejects, throws } from '@quorate/patterns/base';
-import { type ExposedClass, exposedClass } from '../../runtime/validation/arguments.ts';
-import { inSteps } from '../../runtime/validation/in-steps.ts';
-import { TRIGGER_OPTIONS } from '../queue/producer/triggers.ts';
-import { PAGE_OPTIONS, RESULT_OPTIONS } from '../queue/signatures.ts';
-import { JOB_OPTIONS } from '../queue-jobs/job-options.ts';
-import { SCHEDULES } from '../schedule/signatures.ts';
-import { STATS_OPTIONS } from '../stats/stats.ts';
+import { type ExposedClass, exposedClass } from '../../../runtime/validation/arguments.ts';
+import { inSteps } from '../../../runtime/validation/in-steps.ts';
+import { TRIGGER_OPTIONS } from '../../queue/producer/triggers.ts';
+import { PAGE_OPTIONS, RESULT_OPTIONS } from '../../queue/signatures.ts';
+import { JOB_OPTIONS } from '../../queue-jobs/job-options.ts';
+import { SCHEDULES } from '../../schedule/signatures.ts';
+import { STATS_OPTIONS } from '../../stats/stats.ts';
+import { SIGNAL_OPTIONS } from '../definition/options.ts';
+import { AdminWorkflow } from './admin-workflow.ts';
 import { WorkflowClient } from './client.ts';
-import { AdminWorkflow } from './control/admin-workflow.ts';
-import { SIGNAL_OPTIONS } from './options.ts';
 import { WorkflowRuns } from './runs.ts';
 import { Workflow } from './workflow.ts';
 

@@ -1,8 +1,8 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { SagaRefusal } from '@quorate/patterns/transactions';
 import { expect, expectTypeOf, test } from 'vitest';
-import type { WorkflowScope } from './scope.ts';
-import { DAY, permanent, simulated, untilAborted } from './workflow.fixture.ts';
+import type { WorkflowScope } from '../definition/scope.ts';
+import { DAY, permanent, simulated, untilAborted } from '../workflow.fixture.ts';
 import type { Workflow } from './workflow.ts';
 
 test('a run goes through steps, a signal, children and a sleep, and each step runs once', () =>

@@ -1,41 +1,41 @@
-import type { NewQueueJob, StoredQueueJob } from '../../ports/queue-store.ts';
-import type { Context } from '../../runtime/context.ts';
-import { invalid, shown } from '../../runtime/errors/engine-error.ts';
-import type { Caller } from '../../runtime/handlers/caller.ts';
-import { comparesContent } from '../../runtime/identity.ts';
-import { checkName } from '../../runtime/validation/arguments.ts';
+import type { NewQueueJob, StoredQueueJob } from '../../../ports/queue-store.ts';
+import type { Context } from '../../../runtime/context.ts';
+import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
+import type { Caller } from '../../../runtime/handlers/caller.ts';
+import { comparesContent } from '../../../runtime/identity.ts';
+import { checkName } from '../../../runtime/validation/arguments.ts';
 import {
   type StreamReference,
   startTrigger,
   type TriggerFunction,
   type TriggerOptions,
-} from '../queue/producer/triggers.ts';
-import type { QueueWorker } from '../queue/worker/worker.ts';
-import { validated, validateSynchronously } from '../queue-jobs/schema.ts';
-import { declareShards } from '../queue-jobs/store.ts';
-import type { StreamConsumer } from '../stream/consuming/stream-consumer.ts';
-import { committedRun, startBehindSql } from './committed-starts.ts';
-import type { CheckedSchemas } from './contract.ts';
-import { SignalSender } from './control/signal-sender.ts';
-import { deadlineOf } from './deadline.ts';
-import type { WorkflowTriggerAction } from './events/run-actions.ts';
-import { RunTrigger } from './events/trigger.ts';
-import { checkPromise } from './execution/promises/call-promises.ts';
-import { startWorker } from './execution/worker.ts';
+} from '../../queue/producer/triggers.ts';
+import type { QueueWorker } from '../../queue/worker/worker.ts';
+import { validated, validateSynchronously } from '../../queue-jobs/schema.ts';
+import { declareShards } from '../../queue-jobs/store.ts';
+import type { StreamConsumer } from '../../stream/consuming/stream-consumer.ts';
+import { ANY_VERSION, newestVersion } from '../control/any-version.ts';
+import { deadlineOf } from '../control/deadline.ts';
+import { SignalSender } from '../control/signal-sender.ts';
+import type { WorkflowTriggerAction } from '../control/triggers/run-actions.ts';
+import { RunTrigger } from '../control/triggers/trigger.ts';
+import type { CheckedSchemas } from '../definition/contract.ts';
 import {
   type Definition,
   definitionOf,
   type WorkflowOptions,
   type WorkflowStartOptions,
   type WorkflowWorkOptions,
-} from './options.ts';
+} from '../definition/options.ts';
+import type { WorkflowSignals } from '../definition/schemas.ts';
+import type { WorkflowFunction } from '../definition/scope.ts';
+import { checkPromise } from '../execution/promises/call-promises.ts';
+import { startWorker } from '../execution/worker.ts';
+import { committedRun, startBehindSql } from '../storage/committed-starts.ts';
+import { type Origin, type RunLimits, runJob, storable, storableInput, storedLimits } from '../storage/format/run.ts';
+import { snapshotOf } from '../storage/snapshot.ts';
+import { historyOf, mismatchOf, type WorkflowHistory, type WorkflowReplayReport } from './replay.ts';
 import { WorkflowRuns } from './runs.ts';
-import type { WorkflowSignals } from './schemas.ts';
-import type { WorkflowFunction } from './scope.ts';
-import { type Origin, type RunLimits, runJob, storable, storableInput, storedLimits } from './storage/format.ts';
-import { snapshotOf } from './storage/snapshot.ts';
-import { ANY_VERSION, newestVersion } from './versions/any-version.ts';
-import { historyOf, mismatchOf, type WorkflowHistory, type WorkflowReplayReport } from './versions/replay.ts';
 
 /**
  * A durable workflow: a function whose runs survive crashes and deployments, and can wait for days. `I` is the type of

@@ -4,11 +4,11 @@ import type { QueueOutcome } from '../../../ports/queue-store.ts';
 import { isCallbackFailure } from '../../../runtime/errors/classify.ts';
 import { checkSize } from '../../../runtime/values/size.ts';
 import { VALUE_MAX_BYTES } from '../../queue-jobs/new-jobs.ts';
-import type { Definition, WorkflowStartOptions } from '../options.ts';
-import { type Requested, type RunData, runJob, storedLimits } from '../storage/format.ts';
+import type { Definition, WorkflowStartOptions } from '../definition/options.ts';
+import { MissingVersions } from '../queries/missing-versions.ts';
+import { type Requested, type RunData, runJob, storedLimits } from '../storage/format/run.ts';
 import { type RunCode, replacementOf } from '../storage/next-run.ts';
 import type { RunStore } from '../storage/run-store.ts';
-import { MissingVersions } from './missing-versions.ts';
 
 /**
  * The placeholder version of a run that was started by a process without the workflow's code. Any worker may claim such

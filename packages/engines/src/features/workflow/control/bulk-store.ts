@@ -3,7 +3,7 @@ import { Batcher } from '@quorate/env/async';
 import type { JobReopening, UnclaimedEnd } from '../../../ports/journal-store.ts';
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { isTransient } from '../../../runtime/errors/classify.ts';
-import { BATCH } from '../storage/records.ts';
+import { BATCH } from '../storage/format/records.ts';
 import { RunStore } from '../storage/run-store.ts';
 
 /** A job whose payload or result is longer than this gets its own requests, instead of joining a batch. */

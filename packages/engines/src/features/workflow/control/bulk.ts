@@ -2,13 +2,13 @@
 import { type EngineError, invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import { checkFunction } from '../../../runtime/validation/arguments.ts';
 import type { QueueSchema } from '../../queue-jobs/schema.ts';
-import { startAllCommitted } from '../committed-starts.ts';
-import { applyProposal, checkRedrive, proposalFor } from '../control/redrive.ts';
-import type { WorkflowRedriveOptions } from '../options.ts';
-import { jobIdOf } from '../storage/format.ts';
+import type { WorkflowRedriveOptions } from '../definition/options.ts';
+import { isUnfiltered, queryOf, type WorkflowRunFilter } from '../queries/filter.ts';
+import { changeAll } from '../queries/queries.ts';
+import { startAllCommitted } from '../storage/committed-starts.ts';
+import { jobIdOf } from '../storage/format/run.ts';
 import type { RunStore } from '../storage/run-store.ts';
-import { isUnfiltered, queryOf, type WorkflowRunFilter } from './filter.ts';
-import { changeAll } from './queries.ts';
+import { applyProposal, checkRedrive, proposalFor } from './redrive.ts';
 
 /**
  * Cancels the matching runs, newest first. If the oldest run of a key were cancelled first, the next would start just

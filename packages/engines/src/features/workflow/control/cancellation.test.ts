@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { WorkflowScope } from '../scope.ts';
+import type { WorkflowScope } from '../definition/scope.ts';
 import { DAY, permanent, simulated, untilAborted } from '../workflow.fixture.ts';
 
 const CLEANUP = { cleanup: true };

@@ -1,14 +1,14 @@
 /** The companion queues that a workflow's worker also serves: the timers of deadlines and of schedules. */
 
-import type { OnBehalf } from '../../runtime/handlers/caller.ts';
-import type { Reading } from '../../runtime/values/values.ts';
-import type { Companion } from '../queue-jobs/companion-queues.ts';
-import { type ScheduleTarget, scheduleCompanion } from '../schedule/timers.ts';
+import type { OnBehalf } from '../../../runtime/handlers/caller.ts';
+import type { Reading } from '../../../runtime/values/values.ts';
+import type { Companion } from '../../queue-jobs/companion-queues.ts';
+import { type ScheduleTarget, scheduleCompanion } from '../../schedule/timers.ts';
+import type { WorkflowStartOptions } from '../definition/options.ts';
+import { summaryOf } from '../queries/run-info.ts';
+import type { Requested } from '../storage/format/run.ts';
+import type { RunStore } from '../storage/run-store.ts';
 import { deadlineCompanion } from './deadline-timers.ts';
-import type { WorkflowStartOptions } from './options.ts';
-import { summaryOf } from './run-info.ts';
-import type { Requested } from './storage/format.ts';
-import type { RunStore } from './storage/run-store.ts';
 
 /** Starts a run that a schedule or a call of a SQL function has requested. */
 export type StartRun = (

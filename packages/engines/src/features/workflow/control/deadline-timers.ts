@@ -3,17 +3,17 @@
  * timer cancels it. The timer is a delayed job in a separate queue. It does nothing if the run has begun by then.
  */
 import { reasonOf } from '@quorate/patterns/base';
-import type { QueueOutcome, StoredQueueJob } from '../../ports/queue-store.ts';
-import { errorFromDetails } from '../../runtime/errors/error-details.ts';
-import type { HeldJob } from '../queue/worker/attempt.ts';
-import { subjectOfQueue } from '../queue/worker/job-stats.ts';
-import type { Companion } from '../queue-jobs/companion-queues.ts';
-import { historyIn } from '../queue-jobs/new-jobs.ts';
-import { Meter } from '../stats/meter.ts';
+import type { QueueOutcome, StoredQueueJob } from '../../../ports/queue-store.ts';
+import { errorFromDetails } from '../../../runtime/errors/error-details.ts';
+import type { HeldJob } from '../../queue/worker/attempt.ts';
+import { subjectOfQueue } from '../../queue/worker/job-stats.ts';
+import type { Companion } from '../../queue-jobs/companion-queues.ts';
+import { historyIn } from '../../queue-jobs/new-jobs.ts';
+import { Meter } from '../../stats/meter.ts';
+import { deadlineQueueOf, type Timer } from '../storage/deadline-jobs.ts';
+import { cancelMessage, isMissedDeadline, outcomeOf, type RunData } from '../storage/format/run.ts';
+import type { RunStore } from '../storage/run-store.ts';
 import { deadlineError, warnOfMissedDeadline } from './deadline.ts';
-import { deadlineQueueOf, type Timer } from './storage/deadline-jobs.ts';
-import { cancelMessage, isMissedDeadline, outcomeOf, type RunData } from './storage/format.ts';
-import type { RunStore } from './storage/run-store.ts';
 
 const TIMERS_AT_ONCE = 100;
 const RETRY_MS = 1000;

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { Coordinator } from '../../coordinator.ts';
-import type { FailedWork } from '../../runtime/handlers/work.ts';
-import { sandbox } from '../../testing/sandbox.ts';
-import { simulated } from './workflow.fixture.ts';
+import { Coordinator } from '../../../coordinator.ts';
+import type { FailedWork } from '../../../runtime/handlers/work.ts';
+import { sandbox } from '../../../testing/sandbox.ts';
+import { simulated } from '../workflow.fixture.ts';
 
 test('a missed deadline is reported as a failure, also for a run that waits for its key, and a cancellation is not', () =>
   simulated(async ({ backend, env, pass }) => {

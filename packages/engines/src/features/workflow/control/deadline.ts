@@ -2,13 +2,13 @@
  * The option `deadlineMs` of a run. The run's worker cancels the run at the deadline. A run that no worker can claim is
  * handled in deadline-timers.ts.
  */
-import type { Context } from '../../runtime/context.ts';
-import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
-import type { StoredWork } from '../../runtime/handlers/work-hooks.ts';
-import { checkAbove, clampDuration } from '../../runtime/validation/arguments.ts';
-import { dueOf } from '../queue-jobs/new-jobs.ts';
-import type { WorkflowStartOptions } from './options.ts';
-import { abortError, DEADLINE_MISSED, type RunData } from './storage/format.ts';
+import type { Context } from '../../../runtime/context.ts';
+import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
+import type { StoredWork } from '../../../runtime/handlers/work-hooks.ts';
+import { checkAbove, clampDuration } from '../../../runtime/validation/arguments.ts';
+import { dueOf } from '../../queue-jobs/new-jobs.ts';
+import type { WorkflowStartOptions } from '../definition/options.ts';
+import { abortError, DEADLINE_MISSED, type RunData } from '../storage/format/run.ts';
 
 /** Computes a run's deadline. `deadlineMs` counts from when the run is due, after any `delayMs` or `runAt`. */
 export function deadlineOf(

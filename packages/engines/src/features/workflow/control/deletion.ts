@@ -1,15 +1,15 @@
 /** Erases a finished run with its descendants. Children go first, so that an interrupted call can be repeated. */
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
-import { stateOf } from '../run-info.ts';
-import { isFinished, QUEUE_PREFIX } from '../storage/format.ts';
-import { listStartsOf } from '../storage/generations.ts';
+import { groupsOf, runIdOf } from '../queries/queries.ts';
+import { stateOf } from '../queries/run-info.ts';
+import { listStartsOf } from '../storage/format/generations.ts';
+import { isFinished, QUEUE_PREFIX } from '../storage/format/run.ts';
+import { parentTerm } from '../storage/format/terms.ts';
 import { unmarkRun } from '../storage/held-runs.ts';
 import { Replies } from '../storage/replies.ts';
 import { type RunStore, RunStores } from '../storage/run-store.ts';
 import { deleteDeadLetters, deleteUndelivered } from './leftovers.ts';
-import { groupsOf, runIdOf } from './queries.ts';
-import { parentTerm } from './terms.ts';
 
 const STATES = ['completed', 'cancelled'] as const;
 

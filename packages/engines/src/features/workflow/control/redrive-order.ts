@@ -1,11 +1,11 @@
 /** Keeps a redrive from overwriting the work of a later run with the same ordered key. */
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { EngineError, shown } from '../../../runtime/errors/engine-error.ts';
-import { type RunQuery, timeDigits } from '../finding/filter.ts';
-import { jobsOf, runIdOf } from '../finding/queries.ts';
-import { keyTerm } from '../finding/terms.ts';
-import { stateOf } from '../run-info.ts';
-import { fieldsIn } from '../storage/format.ts';
+import { type RunQuery, timeDigits } from '../queries/filter.ts';
+import { jobsOf, runIdOf } from '../queries/queries.ts';
+import { stateOf } from '../queries/run-info.ts';
+import { fieldsIn } from '../storage/format/run.ts';
+import { keyTerm } from '../storage/format/terms.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import type { Proposal } from './redrive-plan.ts';
 

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import type { Coordinator } from '../../../coordinator.ts';
-import type { WorkflowRedriveOptions } from '../options.ts';
-import type { WorkflowScope } from '../scope.ts';
+import type { Workflow } from '../api/workflow.ts';
+import type { WorkflowRedriveOptions } from '../definition/options.ts';
+import type { WorkflowScope } from '../definition/scope.ts';
 import { DAY, simulated } from '../workflow.fixture.ts';
-import type { Workflow } from '../workflow.ts';
 import { Services } from './redrive.fixture.ts';
 
 type Step = (name: string, options?: Parameters<Services['step']>[2]) => Promise<string>;

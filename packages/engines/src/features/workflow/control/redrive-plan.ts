@@ -16,10 +16,10 @@ import {
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { EngineError, invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
-import type { WorkflowRedriveOptions } from '../options.ts';
-import type { WorkflowRunState, WorkflowStepInfo } from '../run-info.ts';
-import { type ChildRun, type Entry, isNote, jobIdOf, keyOf, type RunData, stepKeyOf } from '../storage/format.ts';
-import { listStartsOf, nextEpochOf } from '../storage/generations.ts';
+import type { WorkflowRedriveOptions } from '../definition/options.ts';
+import type { WorkflowRunState, WorkflowStepInfo } from '../queries/run-info.ts';
+import { listStartsOf, nextEpochOf } from '../storage/format/generations.ts';
+import { type ChildRun, type Entry, isNote, jobIdOf, keyOf, type RunData, stepKeyOf } from '../storage/format/run.ts';
 import { type RunStore, RunStores } from '../storage/run-store.ts';
 
 /** One call in a {@link WorkflowRedrivePlan}. */

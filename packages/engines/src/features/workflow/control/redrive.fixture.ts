@@ -1,4 +1,4 @@
-import type { WorkflowAttempt, WorkflowScope } from '../scope.ts';
+import type { WorkflowAttempt, WorkflowScope } from '../definition/scope.ts';
 import { permanent } from '../workflow.fixture.ts';
 
 /** Logs each execution as its name and the number of its key, and fails those that are `broken`. */

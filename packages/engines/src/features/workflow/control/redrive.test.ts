@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import type { WorkflowScope } from '../scope.ts';
+import type { WorkflowScope } from '../definition/scope.ts';
 import { permanent, simulated } from '../workflow.fixture.ts';
 import { Services } from './redrive.fixture.ts';
 

@@ -7,13 +7,13 @@ import type { RedriveChoices } from '@quorate/patterns/workflow';
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import { checkName } from '../../../runtime/validation/arguments.ts';
-import { deadlineOf } from '../deadline.ts';
-import type { WorkflowRedriveOptions } from '../options.ts';
-import { JOB_STATES, stateOf } from '../run-info.ts';
-import { isFinished, type Redrive, type RunData } from '../storage/format.ts';
-import { listStartsOf, nextEpochOf } from '../storage/generations.ts';
+import type { WorkflowRedriveOptions } from '../definition/options.ts';
+import { JOB_STATES, stateOf } from '../queries/run-info.ts';
+import { listStartsOf, nextEpochOf } from '../storage/format/generations.ts';
+import { isFinished, type Redrive, type RunData } from '../storage/format/run.ts';
 import { unmarkRun } from '../storage/held-runs.ts';
 import type { RunStore } from '../storage/run-store.ts';
+import { deadlineOf } from './deadline.ts';
 import { withLaterRun } from './redrive-order.ts';
 import { outlineOf, type Proposal, proposeRedrive, proposeResumption } from './redrive-plan.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import type { WorkflowScope } from '../scope.ts';
+import type { WorkflowScope } from '../definition/scope.ts';
 import { DAY, simulated } from '../workflow.fixture.ts';
 
 const failure = (promise: Promise<unknown>): Promise<unknown> => promise.catch((error: unknown) => error);

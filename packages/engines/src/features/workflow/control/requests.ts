@@ -9,9 +9,9 @@ import { checkFrom, checkSignal } from '../../../runtime/validation/arguments.ts
 import type { Reading } from '../../../runtime/values/values.ts';
 import { ReadPacer } from '../../queue/announcements.ts';
 import type { QueueResultOptions } from '../../queue/options.ts';
-import type { WorkflowRequestOptions } from '../options.ts';
+import type { WorkflowRequestOptions } from '../definition/options.ts';
 import { checkRepeatedSignal } from '../storage/first-signals.ts';
-import { jobIdOf, type RunData, type Signal } from '../storage/format.ts';
+import { jobIdOf, type RunData, type Signal } from '../storage/format/run.ts';
 import { Replies, type Reply, replyAddressOf } from '../storage/replies.ts';
 import type { RunStore } from '../storage/run-store.ts';
 

@@ -6,19 +6,19 @@ import { comparesContent } from '../../../runtime/identity.ts';
 import { randomId } from '../../../runtime/random-id.ts';
 import { checkName } from '../../../runtime/validation/arguments.ts';
 import { validated, validateSynchronously } from '../../queue-jobs/schema.ts';
-import { committedRun } from '../committed-starts.ts';
-import type { CheckedSchemas } from '../contract.ts';
-import { checkTags } from '../finding/terms.ts';
-import type { Definition, WorkflowSignalOptions } from '../options.ts';
-import { schemaOf } from '../schemas.ts';
+import type { CheckedSchemas } from '../definition/contract.ts';
+import type { Definition, WorkflowSignalOptions } from '../definition/options.ts';
+import { schemaOf } from '../definition/schemas.ts';
+import { committedRun } from '../storage/committed-starts.ts';
 import { checkRepeatedSignal } from '../storage/first-signals.ts';
-import { jobIdOf, type Signal, storable, storableInput, storedLimits } from '../storage/format.ts';
-import { isKeyed, withFingerprint } from '../storage/generations.ts';
+import { isKeyed, withFingerprint } from '../storage/format/generations.ts';
+import { jobIdOf, type Signal, storable, storableInput, storedLimits } from '../storage/format/run.ts';
+import { checkTags } from '../storage/format/terms.ts';
 import type { PostResult } from '../storage/inbox-writer.ts';
 import type { RelayedSignal, RunStore } from '../storage/run-store.ts';
 import { committedTwinsOf, signalRefusal } from '../storage/signal-relay.ts';
 import { signalOrStart } from '../storage/start-with.ts';
-import { ANY_VERSION } from '../versions/any-version.ts';
+import { ANY_VERSION } from './any-version.ts';
 
 /**
  * The key of an internal option that the signals of operators use. The option sets the signal's id, and names the only

@@ -6,13 +6,13 @@
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { readEach } from '../../../runtime/async/read-each.ts';
 import type { Sweeper } from '../../queue/options.ts';
-import { fieldsIn, jobIdOf, type RunData } from '../storage/format.ts';
+import { queryOf } from '../queries/filter.ts';
+import { withValues } from '../queries/large-jobs.ts';
+import { groupsOf } from '../queries/queries.ts';
+import { fieldsIn, jobIdOf, type RunData } from '../storage/format/run.ts';
+import { PARENT_PREFIX } from '../storage/format/terms.ts';
 import { markRun, unmarkRun } from '../storage/held-runs.ts';
 import { type RunStore, RunStores } from '../storage/run-store.ts';
-import { queryOf } from './filter.ts';
-import { withValues } from './large-jobs.ts';
-import { groupsOf } from './queries.ts';
-import { PARENT_PREFIX } from './terms.ts';
 
 const FINISHED = ['completed', 'failed', 'cancelled', 'terminated'] as const;
 /**

@@ -3,9 +3,10 @@
 import { workflowCallKey, workflowTraitsOf } from '@quorate/patterns/workflow';
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { NO_CALLER } from '../../../runtime/handlers/caller.ts';
-import { EventMarks } from '../events/marks.ts';
-import { unregister } from '../events/registry.ts';
-import { stateOf } from '../run-info.ts';
+import { stateOf } from '../queries/run-info.ts';
+import { EventMarks } from '../storage/events/marks.ts';
+import { unregister } from '../storage/events/registry.ts';
+import { listStartsOf } from '../storage/format/generations.ts';
 import {
   type ChildRun,
   childKey,
@@ -15,10 +16,9 @@ import {
   keyOf,
   type RunData,
   runJob,
-} from '../storage/format.ts';
-import { listStartsOf } from '../storage/generations.ts';
+} from '../storage/format/run.ts';
+import { UnreadSignals } from '../storage/format/unread-signals.ts';
 import { type RunStore, RunStores } from '../storage/run-store.ts';
-import { UnreadSignals } from '../storage/unread-signals.ts';
 
 const TERMINATIONS_AT_ONCE = 50;
 /**

@@ -1,11 +1,11 @@
 import { expect, expectTypeOf, test } from 'vitest';
-import type { Coordinator } from '../../coordinator.ts';
-import type { QueueSchema } from '../queue-jobs/schema.ts';
+import type { Coordinator } from '../../../coordinator.ts';
+import type { QueueSchema } from '../../queue-jobs/schema.ts';
+import type { WorkflowScopeOf } from '../api/open.ts';
+import type { WorkflowRuns } from '../api/runs.ts';
+import { simulated } from '../workflow.fixture.ts';
 import { defineWorkflow } from './contract.ts';
-import type { WorkflowScopeOf } from './open.ts';
-import type { WorkflowRuns } from './runs.ts';
 import type { WorkflowScope } from './scope.ts';
-import { simulated } from './workflow.fixture.ts';
 
 function schemaOf<In, Out = In>(type: string, convert?: (value: In) => Out, isAsync = false): QueueSchema<In, Out> {
   const check = (value: unknown) =>

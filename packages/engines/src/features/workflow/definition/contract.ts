@@ -1,8 +1,8 @@
 /** The contract of a workflow: its name and its schemas, without its code. */
-import { invalid, shown } from '../../runtime/errors/engine-error.ts';
-import { checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
-import type { StoredValue } from '../../runtime/values/stored.ts';
-import { checkSchema, type QueueSchema } from '../queue-jobs/schema.ts';
+import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
+import { checkKnown, checkName, type Names } from '../../../runtime/validation/arguments.ts';
+import type { StoredValue } from '../../../runtime/values/stored.ts';
+import { checkSchema, type QueueSchema } from '../../queue-jobs/schema.ts';
 import type { OUTPUT, WorkflowRequestSchemas, WorkflowRequests, WorkflowSignals } from './schemas.ts';
 
 /** The longest name of a workflow. It leaves room for the prefixes in the names of the workflow's queues. */

@@ -1,18 +1,18 @@
 /** The options of workflows, with their defaults and limits. */
 
-import { VERSION_MAX } from '../../ports/queue-store.ts';
-import type { Context } from '../../runtime/context.ts';
-import { invalid, shown } from '../../runtime/errors/engine-error.ts';
-import type { WhenUsedOptions } from '../../runtime/identity.ts';
-import { checkAbove, checkFunction, checkInteger, type Names } from '../../runtime/validation/arguments.ts';
-import type { QueueResultOptions, QueueWorkOptions } from '../queue/options.ts';
-import type { JobOptionsFor } from '../queue-jobs/job-options.ts';
-import type { QueueSchema } from '../queue-jobs/schema.ts';
+import { VERSION_MAX } from '../../../ports/queue-store.ts';
+import type { Context } from '../../../runtime/context.ts';
+import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
+import type { WhenUsedOptions } from '../../../runtime/identity.ts';
+import { checkAbove, checkFunction, checkInteger, type Names } from '../../../runtime/validation/arguments.ts';
+import type { QueueResultOptions, QueueWorkOptions } from '../../queue/options.ts';
+import type { JobOptionsFor } from '../../queue-jobs/job-options.ts';
+import type { QueueSchema } from '../../queue-jobs/schema.ts';
+import type { WorkflowRunState } from '../queries/run-info.ts';
+import { DEFAULT_LIMITS } from '../storage/format/run.ts';
 import { type CheckedSchemas, checkSchemas, checkWorkflowName, type WorkflowSchemas } from './contract.ts';
-import type { WorkflowRunState } from './run-info.ts';
 import type { WorkflowSignals } from './schemas.ts';
 import type { WorkflowAttemptOptions, WorkflowFunction } from './scope.ts';
-import { DEFAULT_LIMITS } from './storage/format.ts';
 
 /** Options of `shared.workflow()`. */
 export interface WorkflowOptions<Tx = never, S = WorkflowSignals, In = unknown, I = In> extends WorkflowAttemptOptions {

@@ -1,7 +1,7 @@
 import { expect, expectTypeOf, test } from 'vitest';
-import type { QueueSchema } from '../queue-jobs/schema.ts';
+import type { QueueSchema } from '../../queue-jobs/schema.ts';
+import { simulated } from '../workflow.fixture.ts';
 import type { WorkflowScope } from './scope.ts';
-import { simulated } from './workflow.fixture.ts';
 
 function schemaOf<In, Out>(type: string, convert: (value: In) => Out): QueueSchema<In, Out> {
   const validate = async (value: unknown) =>

@@ -1,7 +1,7 @@
 /** The types that the schemas of a workflow give to its signals, requests and output. */
-import { invalid, shown } from '../../runtime/errors/engine-error.ts';
-import type { StoredValue } from '../../runtime/values/stored.ts';
-import type { QueueSchema } from '../queue-jobs/schema.ts';
+import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
+import type { StoredValue } from '../../../runtime/values/stored.ts';
+import type { QueueSchema } from '../../queue-jobs/schema.ts';
 
 /** The signals of a workflow: a Standard Schema for each name. */
 export type WorkflowSignals = Readonly<Record<string, QueueSchema>>;

@@ -1,11 +1,11 @@
 /** What a workflow function can do. */
 
-import type { PointInTime } from '../../runtime/validation/times.ts';
-import type { StoredValue } from '../../runtime/values/stored.ts';
-import type { StreamReference } from '../queue/producer/triggers.ts';
-import type { JobOptionsFor } from '../queue-jobs/job-options.ts';
-import type { RateLimiter } from '../rate-limit/rate-limiter.ts';
-import type { StreamEvent } from '../stream/events.ts';
+import type { PointInTime } from '../../../runtime/validation/times.ts';
+import type { StoredValue } from '../../../runtime/values/stored.ts';
+import type { StreamReference } from '../../queue/producer/triggers.ts';
+import type { JobOptionsFor } from '../../queue-jobs/job-options.ts';
+import type { RateLimiter } from '../../rate-limit/rate-limiter.ts';
+import type { StreamEvent } from '../../stream/events.ts';
 import type { WorkflowContract } from './contract.ts';
 import type {
   WorkflowChunkInput,

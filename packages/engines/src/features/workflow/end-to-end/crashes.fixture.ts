@@ -5,13 +5,13 @@
 import type { Env } from '@quorate/env';
 import { type SimNode, World } from '@quorate/sim/world';
 import { expect } from 'vitest';
-import { MemoryBackend } from '../../backends/memory/index.ts';
-import { LossyLink } from '../../backends/memory/lossy-link.fixture.ts';
-import { Coordinator } from '../../coordinator.ts';
-import { sleep } from '../../runtime/async/time.ts';
-import type { WorkflowRunInfo } from './run-info.ts';
-import type { WorkflowAttempt, WorkflowScope } from './scope.ts';
-import { type Entry, type RunData, stepKeyOf } from './storage/format.ts';
+import { MemoryBackend } from '../../../backends/memory/index.ts';
+import { LossyLink } from '../../../backends/memory/lossy-link.fixture.ts';
+import { Coordinator } from '../../../coordinator.ts';
+import { sleep } from '../../../runtime/async/time.ts';
+import type { WorkflowAttempt, WorkflowScope } from '../definition/scope.ts';
+import type { WorkflowRunInfo } from '../queries/run-info.ts';
+import { type Entry, type RunData, stepKeyOf } from '../storage/format/run.ts';
 
 const TTL_MS = 600;
 const TIMEOUT_MS = 400;

@@ -1,10 +1,10 @@
 /** Failures that users of other workflow engines have reported, restated for Quorate. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, test, vi } from 'vitest';
-import type { WorkflowScope } from './scope.ts';
-import { defineRecorded } from './versions/recorded.fixture.ts';
-import type { WorkflowHistory } from './versions/replay.ts';
-import { DAY, permanent, simulated, untilAborted } from './workflow.fixture.ts';
+import type { WorkflowHistory } from '../api/replay.ts';
+import type { WorkflowScope } from '../definition/scope.ts';
+import { defineRecorded } from '../storage/format/recorded.fixture.ts';
+import { DAY, permanent, simulated, untilAborted } from '../workflow.fixture.ts';
 
 describe('recovery', () => {
   test('an outage and a rolling restart strand no run, and repeat no step', () =>
@@ -68,21 +68,22 @@ describe('recovery', () => {
       expect([await orders.result('1'), (await orders.history('1')).journal.length]).toEqual([1, 1]);
     }));
 
-  test.each(readdirSync(new URL('versions/testdata', import.meta.url)))('the journals of %s still replay', (file) =>
-    simulated(async ({ shared }) => {
-      const histories: WorkflowHistory[] = JSON.parse(
-        readFileSync(new URL(`versions/testdata/${file}`, import.meta.url), 'utf8'),
-      );
-      const ends = new Map<string, unknown>();
-      const { orders } = defineRecorded(shared, (id, end) => ends.set(id, end));
-      expect(await orders.replay(histories)).toEqual({ checked: 4, mismatches: [] });
-      expect(Object.fromEntries(ends)).toEqual({
-        paid: ['shelf 3', { amount: 20 }, ['sent lamp', 'sent lamp'], 'sleep'],
-        unpaid: 'Error: not paid',
-        lost: 'RangeError: no such item',
-        cancelled: 'AbortError: run cancelled of workflow orders was cancelled',
-      });
-    }),
+  const samples = new URL('../storage/format/testdata/', import.meta.url);
+  test.each(readdirSync(samples).filter((file) => file.startsWith('format-')))(
+    'the journals of %s still replay',
+    (file) =>
+      simulated(async ({ shared }) => {
+        const histories: WorkflowHistory[] = JSON.parse(readFileSync(new URL(file, samples), 'utf8'));
+        const ends = new Map<string, unknown>();
+        const { orders } = defineRecorded(shared, (id, end) => ends.set(id, end));
+        expect(await orders.replay(histories)).toEqual({ checked: 4, mismatches: [] });
+        expect(Object.fromEntries(ends)).toEqual({
+          paid: ['shelf 3', { amount: 20 }, ['sent lamp', 'sent lamp'], 'sleep'],
+          unpaid: 'Error: not paid',
+          lost: 'RangeError: no such item',
+          cancelled: 'AbortError: run cancelled of workflow orders was cancelled',
+        });
+      }),
   );
 
   test('a mismatch names the recorded call and the new one, and the run continues after a fix', () =>

@@ -1,8 +1,8 @@
 /** Reduced from generated programs that disagreed with the model. */
 
 import { expect, test } from 'vitest';
-import { cancelMessage, jobIdOf, queueOf } from './storage/format.ts';
-import { permanent, simulated } from './workflow.fixture.ts';
+import { cancelMessage, jobIdOf, queueOf } from '../storage/format/run.ts';
+import { permanent, simulated } from '../workflow.fixture.ts';
 
 test('a cancellation from another instance comes before the later failure of a step', () =>
   simulated(async ({ shared, open, pass }) => {

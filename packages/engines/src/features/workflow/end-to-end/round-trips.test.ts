@@ -1,6 +1,6 @@
 /** Counts requests in sequence. Each takes the same virtual time, so the time of a call is their number. */
 import { expect, test } from 'vitest';
-import { type Setting, simulated } from './workflow.fixture.ts';
+import { type Setting, simulated } from '../workflow.fixture.ts';
 
 const TRIP_MS = 10;
 

@@ -1,8 +1,8 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import type { Coordinator } from '../../coordinator.ts';
-import { sandbox } from '../../testing/sandbox.ts';
-import { DAY } from './workflow.fixture.ts';
+import type { Coordinator } from '../../../coordinator.ts';
+import { sandbox } from '../../../testing/sandbox.ts';
+import { DAY } from '../workflow.fixture.ts';
 
 const define = (shared: Coordinator, work: (key: string) => unknown) =>
   shared.workflow('orders', async (wf) => {

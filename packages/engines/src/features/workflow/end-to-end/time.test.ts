@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { jobIdOf } from './storage/format.ts';
-import { DAY, simulated, untilAborted } from './workflow.fixture.ts';
+import { jobIdOf } from '../storage/format/run.ts';
+import { DAY, simulated, untilAborted } from '../workflow.fixture.ts';
 
 test('the clock and the random numbers are the same in every replay, and dates do not drift', () =>
   simulated(async ({ shared, env, pass }) => {

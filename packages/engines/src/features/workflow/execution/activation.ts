@@ -10,30 +10,30 @@ import type { QueueOutcome } from '../../../ports/queue-store.ts';
 import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
 import { microtasksDrained } from '../../../runtime/process/microtasks.ts';
 import { type HeldJob, RELEASE } from '../../queue/worker/attempt.ts';
-import { EventSearches } from '../events/searches.ts';
-import type { Wakers } from '../events/wakers.ts';
-import type { Definition } from '../options.ts';
-import { OutputWriter } from '../output/writer.ts';
-import type { WorkflowFunction } from '../scope.ts';
-import type { CallEntry, Entry, RunData } from '../storage/format.ts';
+import type { Definition } from '../definition/options.ts';
+import type { WorkflowFunction } from '../definition/scope.ts';
+import type { CallEntry, Entry, RunData } from '../storage/format/run.ts';
 import { type RunStore, RunStores } from '../storage/run-store.ts';
-import { unknownPatchOutcome } from '../versions/unknown-patch.ts';
 import { Children } from './children/children.ts';
 import { checkParent, earlyRelease } from './children/family-writes.ts';
 import { type Effect, type ExecutingRun, executeEffects } from './effects.ts';
 import { stuckOutcome } from './endings.ts';
 import { errorOutcome } from './error-outcome.ts';
+import { EventSearches } from './events/searches.ts';
+import type { Wakers } from './events/wakers.ts';
 import { type Defect, type Delivery, FunctionHost, isDelivery } from './function/function-host.ts';
+import type { RunProgress } from './function/progress.ts';
 import { endRun } from './handover.ts';
 import { claimLost, Journal, type Reservation } from './journal/journal.ts';
 import { checkLimits, oversizedOutcome } from './journal/journal-limits.ts';
 import { ListsAtClaim } from './journal/lists-at-claim.ts';
 import { checkerOf, startFunction } from './opening.ts';
+import { OutputWriter } from './output/writer.ts';
 import { PendingWork } from './pending-work.ts';
-import type { RunProgress } from './progress.ts';
 import type { RunCache } from './run-cache.ts';
 import { StepGate } from './steps/step-gate.ts';
 import { SHORT_WAIT_MS, suspend, waitsBegunBy } from './suspension.ts';
+import { unknownPatchOutcome } from './unknown-patch.ts';
 
 /**
  * How long `leave()` postpones an attempt of a step: long enough that it cannot start under the present claim. The

@@ -4,8 +4,8 @@ import type { ClaimedQueueJob, QueueOutcome } from '../../../ports/queue-store.t
 import type { Work } from '../../../runtime/handlers/work.ts';
 import type { HeldJob } from '../../queue/worker/attempt.ts';
 import { FINAL_ERROR, type WithFinalError } from '../../queue/worker/hooks.ts';
-import type { Definition } from '../options.ts';
-import type { RunData } from '../storage/format.ts';
+import type { Definition } from '../definition/options.ts';
+import type { RunData } from '../storage/format/run.ts';
 import { callbackOutcome } from './endings.ts';
 
 type Outcome = (QueueOutcome & WithFinalError) | undefined;

@@ -1,6 +1,6 @@
 import type { StoredWork } from '../../../runtime/handlers/work-hooks.ts';
-import type { Definition } from '../options.ts';
-import type { RunData } from '../storage/format.ts';
+import type { Definition } from '../definition/options.ts';
+import type { RunData } from '../storage/format/run.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import type { ListsAtClaim } from './journal/lists-at-claim.ts';
 

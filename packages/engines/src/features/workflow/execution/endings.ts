@@ -9,8 +9,8 @@ import { errorDetailsOf, errorFromDetails } from '../../../runtime/errors/error-
 import { Operation } from '../../../runtime/tracing/operation.ts';
 import { FINAL_ERROR, STORED_ERROR, type WithFinalError } from '../../queue/worker/hooks.ts';
 import { VALUE_MAX_BYTES as JOB_MAX_BYTES } from '../../queue-jobs/new-jobs.ts';
-import { warnOfMissedDeadline } from '../deadline.ts';
-import { failureText, isMissedDeadline, type Outcome, type RunFailure, stuckText } from '../storage/format.ts';
+import { warnOfMissedDeadline } from '../control/deadline.ts';
+import { failureText, isMissedDeadline, type Outcome, type RunFailure, stuckText } from '../storage/format/run.ts';
 import { type Defect, describeDefect, type FunctionHost } from './function/function-host.ts';
 import { detailsOfThrown, originalOf } from './function/original-errors.ts';
 import type { ClaimedRun, Journal } from './journal/journal.ts';

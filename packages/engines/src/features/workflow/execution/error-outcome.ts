@@ -8,8 +8,8 @@ import { KeyDeadlock } from './children/children.ts';
 import { Orphaned, OrphanInTheWay, orphanOutcome } from './children/family-writes.ts';
 import type { ExecutingRun } from './effects.ts';
 import { callbackOutcome, postponedOutcome } from './endings.ts';
+import { Terminated } from './journal/messages.ts';
 import { isLasting, Postponed } from './journal/persist.ts';
-import { Terminated } from './messages.ts';
 
 /**
  * Returns the outcome of a claim whose activation has thrown `error`, or undefined if the claim should be left to

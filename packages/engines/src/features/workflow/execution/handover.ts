@@ -5,7 +5,7 @@
 import type { QueueOutcome } from '../../../ports/queue-store.ts';
 import { FINAL_ERROR } from '../../queue/worker/hooks.ts';
 import { RUN_END, type WithRunEnd } from '../../queue/worker/job-stats.ts';
-import { type Outcome, type Parent, storedLimits } from '../storage/format.ts';
+import { type Outcome, type Parent, storedLimits } from '../storage/format/run.ts';
 import { markRun } from '../storage/held-runs.ts';
 import { hasReceivedStart, isPassedOnAmong, leaveBehind, nextRunText, replacementOf } from '../storage/next-run.ts';
 import { finishedOutcome, warnOfLeftovers } from './endings.ts';

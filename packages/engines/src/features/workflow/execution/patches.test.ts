@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { WorkflowScope } from '../scope.ts';
+import type { WorkflowScope } from '../definition/scope.ts';
 import { simulated } from '../workflow.fixture.ts';
 
 const orderOf = (isChanged: boolean) => async (wf: WorkflowScope) => {

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
-import type { WorkflowScope } from '../scope.ts';
-import { DEFAULT_LIMITS, jobIdOf, queueOf } from '../storage/format.ts';
+import type { WorkflowScope } from '../definition/scope.ts';
+import { DEFAULT_LIMITS, jobIdOf, queueOf } from '../storage/format/run.ts';
 import { InboxWriter } from '../storage/inbox-writer.ts';
 import { simulated } from '../workflow.fixture.ts';
 

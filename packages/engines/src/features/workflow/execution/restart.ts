@@ -7,6 +7,8 @@ import { randomId } from '../../../runtime/random-id.ts';
 import { Operation } from '../../../runtime/tracing/operation.ts';
 import { checkSize } from '../../../runtime/values/size.ts';
 import { VALUE_MAX_BYTES as JOB_MAX_BYTES } from '../../queue-jobs/new-jobs.ts';
+import { carriedDigests, nextEpochOf, remembered } from '../storage/format/generations.ts';
+import { itemsIn } from '../storage/format/records.ts';
 import {
   type Cancellation,
   FORMAT,
@@ -16,10 +18,8 @@ import {
   type RunData,
   type Signal,
   storedLimits,
-} from '../storage/format.ts';
-import { carriedDigests, nextEpochOf, remembered } from '../storage/generations.ts';
+} from '../storage/format/run.ts';
 import { copyFor, countRelays, hasReceivedStart, type Succession } from '../storage/next-run.ts';
-import { itemsIn } from '../storage/records.ts';
 import type { FunctionHost } from './function/function-host.ts';
 import { type ClaimedRun, claimLost, type Journal } from './journal/journal.ts';
 

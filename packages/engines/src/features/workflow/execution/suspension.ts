@@ -4,7 +4,7 @@ import type { JournalWrite } from '../../../ports/journal-store.ts';
 import type { QueueOutcome } from '../../../ports/queue-store.ts';
 import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
 import { clampDuration } from '../../../runtime/validation/arguments.ts';
-import type { Entry } from '../storage/format.ts';
+import type { Entry } from '../storage/format/run.ts';
 import type { Children } from './children/children.ts';
 import { reportDefect } from './endings.ts';
 import type { Defect } from './function/function-host.ts';

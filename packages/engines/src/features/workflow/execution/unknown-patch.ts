@@ -5,9 +5,9 @@
 import type { QueueOutcome } from '../../../ports/queue-store.ts';
 import { shown } from '../../../runtime/errors/engine-error.ts';
 import type { HeldJob } from '../../queue/worker/attempt.ts';
-import { postponement, stuckOutcome } from '../execution/endings.ts';
-import { type Defect, describeDefect } from '../execution/function/function-host.ts';
-import type { ClaimedRun, Journal } from '../execution/journal/journal.ts';
+import { postponement, stuckOutcome } from './endings.ts';
+import { type Defect, describeDefect } from './function/function-host.ts';
+import type { ClaimedRun, Journal } from './journal/journal.ts';
 
 /** If no worker with the patch has claimed the run for this long, the run is stuck. */
 const LEFT_MAX_MS = 3_600_000;

@@ -9,7 +9,7 @@ import type { QueueSettlement } from '../../../ports/queue-store.ts';
 import { sleep } from '../../../runtime/async/time.ts';
 import type { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { Stream } from '../../stream/stream.ts';
-import { queueOf, type RunData } from '../storage/format.ts';
+import { queueOf, type RunData } from '../storage/format/run.ts';
 import { ForgetfulQueues } from './forgetful-queues.fixture.ts';
 import { define, type GeneratedWorkflow } from './interpreter.fixture.ts';
 import { QUOTA } from './model-limits.fixture.ts';

@@ -5,7 +5,7 @@ import type { Job } from '../../../backends/queue-model/job.ts';
 import type { JobValues } from '../../../backends/queue-model/job-table.ts';
 import { ModelQueues } from '../../../backends/queue-model/model-queues.ts';
 import { QueueModel } from '../../../backends/queue-model/queue-model.ts';
-import { TICKET_QUEUE } from '../storage/format.ts';
+import { TICKET_QUEUE } from '../storage/format/run.ts';
 
 interface Change {
   readonly id: string;

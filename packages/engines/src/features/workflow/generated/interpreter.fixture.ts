@@ -5,14 +5,14 @@ import type { Coordinator } from '../../../coordinator.ts';
 import { sleep, sleepUnlessAborted } from '../../../runtime/async/time.ts';
 import type { RateLimiter } from '../../rate-limit/rate-limiter.ts';
 import type { Stream } from '../../stream/stream.ts';
+import type { Workflow } from '../api/workflow.ts';
 import type {
   WorkflowAttempt,
   WorkflowReceiveOptions,
   WorkflowRequest,
   WorkflowScope,
   WorkflowUndo,
-} from '../scope.ts';
-import type { Workflow } from '../workflow.ts';
+} from '../definition/scope.ts';
 import {
   ALL_REJECTED,
   CANCELLED,

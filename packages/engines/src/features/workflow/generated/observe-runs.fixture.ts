@@ -3,9 +3,17 @@ import { isDeepStrictEqual } from 'node:util';
 import { type ContinuedJournal, continuedJournal, workflowCallKey } from '@quorate/patterns/workflow';
 import type { InboxWrite } from '../../../ports/journal-store.ts';
 import { WITHOUT_CODEC } from '../../../runtime/values/values.ts';
-import { type Entry, isNote, jobIdOf, type Message, type Note, type Proof, type RunData } from '../storage/format.ts';
+import { itemsIn } from '../storage/format/records.ts';
+import {
+  type Entry,
+  isNote,
+  jobIdOf,
+  type Message,
+  type Note,
+  type Proof,
+  type RunData,
+} from '../storage/format/run.ts';
 import { digestOf } from '../storage/proofs.ts';
-import { itemsIn } from '../storage/records.ts';
 import type { Deployment } from './deployment.fixture.ts';
 import { showError } from './interpreter.fixture.ts';
 import {

@@ -1,8 +1,8 @@
 /** Records the journals of generated programs, and replays them. A test bundles it to do that on different runtimes. */
 import { memory } from '../../../backends/memory/memory.ts';
 import { processEnv } from '../../../runtime/process/process-env.ts';
-import type { RunData } from '../storage/format.ts';
-import type { WorkflowHistory } from '../versions/replay.ts';
+import type { WorkflowHistory } from '../api/replay.ts';
+import type { RunData } from '../storage/format/run.ts';
 import { runTrial } from './check.fixture.ts';
 import { generate } from './generate.fixture.ts';
 import { define, type Host } from './interpreter.fixture.ts';

@@ -4,11 +4,11 @@ import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
 import { isInErrorGroup } from '../../stats/error-groups.ts';
 import { EXAMPLES_SEARCHED, type ExampleSource, jobIdsOf, type KeptError } from '../../stats/examples.ts';
-import { summaryOf, type WorkflowRunSummary } from '../run-info.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import { snapshotOf } from '../storage/snapshot.ts';
 import { ID_LENGTH } from './filter.ts';
 import { withValues } from './large-jobs.ts';
+import { summaryOf, type WorkflowRunSummary } from './run-info.ts';
 
 /** The phases of the runs that can be in a group of errors. The others need no attention. */
 export const FAILING_PHASES: readonly JobPhase[] = ['failed', 'dead', 'open'];

@@ -6,8 +6,8 @@ import { checkName } from '../../../runtime/validation/arguments.ts';
 import type { PointInTime } from '../../../runtime/validation/times.ts';
 import { checkReverse, finishRangeOf, timeBoundOf } from '../../queue/management/finish-range.ts';
 import { checkErrorGroup } from '../../stats/error-groups.ts';
-import { JOB_STATES, type WorkflowRunState, type WorkflowRunSummary } from '../run-info.ts';
-import { keyTerm, tagTerm } from './terms.ts';
+import { keyTerm, tagTerm } from '../storage/format/terms.ts';
+import { JOB_STATES, type WorkflowRunState, type WorkflowRunSummary } from './run-info.ts';
 
 /** Selects runs. A run must meet all conditions that are set. */
 export interface WorkflowRunFilter {

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { newJob } from '../../queue-jobs/new-jobs.ts';
-import { jobIdOf, queueOf } from '../storage/format.ts';
+import { jobIdOf, queueOf } from '../storage/format/run.ts';
 import { DAY, simulated } from '../workflow.fixture.ts';
 import type { WorkflowFindOptions } from './filter.ts';
 

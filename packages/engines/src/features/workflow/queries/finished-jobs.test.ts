@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import type { WorkflowRuns } from '../runs.ts';
+import type { WorkflowRuns } from '../api/runs.ts';
 import { DAY, simulated } from '../workflow.fixture.ts';
 import type { WorkflowFindOptions, WorkflowRunPage } from './filter.ts';
 

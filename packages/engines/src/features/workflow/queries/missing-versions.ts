@@ -2,8 +2,8 @@
 import type { Context } from '../../../runtime/context.ts';
 import { REQUEST_TIMEOUT_MS } from '../../../runtime/intercept.ts';
 import { listWorkers, type QueueWorkerInfo } from '../../queue/worker/worker-directory.ts';
-import type { WorkflowRunSummary } from '../run-info.ts';
-import { queueOf } from '../storage/format.ts';
+import { queueOf } from '../storage/format/run.ts';
+import type { WorkflowRunSummary } from './run-info.ts';
 
 /** A missing worker is reported only for runs at least this old, because a new worker takes a second to be listed. */
 const AGE_MIN_MS = 2000;

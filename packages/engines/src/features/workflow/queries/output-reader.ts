@@ -6,11 +6,11 @@ import { backoff, retry } from '../../../runtime/async/retry.ts';
 import { isTransient } from '../../../runtime/errors/classify.ts';
 import { EngineError, invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import type { Reading } from '../../../runtime/values/values.ts';
-import { committedRun } from '../committed-starts.ts';
-import { jobIdOf } from '../storage/format.ts';
+import { committedRun } from '../storage/committed-starts.ts';
+import { type OutputPlace, type OutputRecord, placeOf, placeText } from '../storage/format/output.ts';
+import { jobIdOf } from '../storage/format/run.ts';
+import { type OutputStore, outputStoreOf } from '../storage/output-store.ts';
 import type { RunStore } from '../storage/run-store.ts';
-import { type OutputPlace, type OutputRecord, placeOf, placeText } from './format.ts';
-import { type OutputStore, outputStoreOf } from './output-store.ts';
 
 /** Options of {@link WorkflowRuns.output}. */
 export interface WorkflowOutputOptions {

@@ -7,11 +7,12 @@ import {
   workflowCallKey,
   workflowTraitsOf,
 } from '@quorate/patterns/workflow';
-import type { QueueJobState, StoredQueueJob } from '../../ports/queue-store.ts';
-import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
-import { byteLength } from '../../runtime/values/size.ts';
-import type { Values } from '../../runtime/values/values.ts';
-import { historyIn } from '../queue-jobs/new-jobs.ts';
+import type { QueueJobState, StoredQueueJob } from '../../../ports/queue-store.ts';
+import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
+import { byteLength } from '../../../runtime/values/size.ts';
+import type { Values } from '../../../runtime/values/values.ts';
+import { historyIn } from '../../queue-jobs/new-jobs.ts';
+import { isObsolete } from '../storage/format/generations.ts';
 import {
   type Entry,
   keyOf,
@@ -22,10 +23,9 @@ import {
   runDataOf,
   type Signal,
   stuckOf,
-} from './storage/format.ts';
-import { isObsolete } from './storage/generations.ts';
-import type { Snapshot } from './storage/snapshot.ts';
-import { UnreadSignals } from './storage/unread-signals.ts';
+} from '../storage/format/run.ts';
+import { UnreadSignals } from '../storage/format/unread-signals.ts';
+import type { Snapshot } from '../storage/snapshot.ts';
 
 /**
  * The state of a run.

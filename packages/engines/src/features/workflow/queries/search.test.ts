@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import type { JobIndexSearch } from '../../../ports/job-index.ts';
+import { idTerm } from '../storage/format/terms.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import { queryOf, type WorkflowRunFilter } from './filter.ts';
 import { search } from './search.ts';
-import { idTerm } from './terms.ts';
 
 const RUNS = 200_000;
 const OLD_RUNS = 11_111;

@@ -9,11 +9,11 @@
 import type { JobPhase } from '../../../ports/job-index.ts';
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { isInRange } from '../../queue/management/finish-range.ts';
+import { ANY_RUN, idTerm, isAmbiguous } from '../storage/format/terms.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import { FAILING_PHASES, FAILURE_MAX_BYTES, inErrorGroup } from './failed-runs.ts';
 import { beyond, ID_LENGTH, type RunQuery, TIME_DIGITS } from './filter.ts';
 import { finishedJobs, finishPositionOf, follows } from './finished-jobs.ts';
-import { ANY_RUN, idTerm, isAmbiguous } from './terms.ts';
 
 const PAGE_MAX = 1000;
 /**

@@ -2,17 +2,17 @@
  * Creates the runs that were started from SQL. `quorate_start_run()` only adds a request to the workflow's signal
  * queue, which a worker handles later. So does a signal with `tx` and `startWith`. These functions handle a committed request immediately when its run is needed.
  */
-import { IntakeAheadError } from '../../ports/queue-intake.ts';
-import type { NewQueueJob, StoredQueueJob } from '../../ports/queue-store.ts';
-import { readEach } from '../../runtime/async/read-each.ts';
-import { pagesOf, UNFINISHED } from '../queue/management/keyed-jobs.ts';
-import { isRefusal } from '../queue/producer/stored-actions.ts';
-import { type QueueSchema, validated } from '../queue-jobs/schema.ts';
-import { isFinished, REQUESTED_AT, STORE_LIMITS } from './storage/format.ts';
-import type { Start } from './storage/run-starts.ts';
-import type { RelayedSignal, RunStore } from './storage/run-store.ts';
-import { type RelayedStart, relay } from './storage/signal-relay.ts';
-import { ANY_VERSION, startAnyVersion } from './versions/any-version.ts';
+import { IntakeAheadError } from '../../../ports/queue-intake.ts';
+import type { NewQueueJob, StoredQueueJob } from '../../../ports/queue-store.ts';
+import { readEach } from '../../../runtime/async/read-each.ts';
+import { pagesOf, UNFINISHED } from '../../queue/management/keyed-jobs.ts';
+import { isRefusal } from '../../queue/producer/stored-actions.ts';
+import { type QueueSchema, validated } from '../../queue-jobs/schema.ts';
+import { ANY_VERSION, startAnyVersion } from '../control/any-version.ts';
+import { isFinished, REQUESTED_AT, STORE_LIMITS } from './format/run.ts';
+import type { Start } from './run-starts.ts';
+import type { RelayedSignal, RunStore } from './run-store.ts';
+import { type RelayedStart, relay } from './signal-relay.ts';
 
 /**
  * The most jobs that are read to find a run's start request. The SQL function `quorate_start_run()` stores that request

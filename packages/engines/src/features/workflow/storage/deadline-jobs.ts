@@ -9,8 +9,8 @@ import { fingerprintOf } from '../../../runtime/fingerprint.ts';
 import { Queue } from '../../queue/queue.ts';
 import { Companions, companionQueueOf } from '../../queue-jobs/companion-queues.ts';
 import { newJob } from '../../queue-jobs/new-jobs.ts';
-import type { RunData } from './format.ts';
-import { BATCH } from './records.ts';
+import { BATCH } from './format/records.ts';
+import type { RunData } from './format/run.ts';
 
 export const DEADLINE_QUEUE_PREFIX = 'quorate/deadlines/';
 

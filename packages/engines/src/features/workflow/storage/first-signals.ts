@@ -8,9 +8,9 @@ import { shown } from '../../../runtime/errors/engine-error.ts';
 import { fingerprintOf } from '../../../runtime/fingerprint.ts';
 import { otherContent } from '../../../runtime/identity.ts';
 import type { Values } from '../../../runtime/values/values.ts';
-import { type Message, messageKey, type RunData, type Signal } from './format.ts';
-import { digestOf, isKeyed, isStrayCopy, receivedFingerprint, repeatsCopy, wasReceived } from './generations.ts';
-import { BATCH } from './records.ts';
+import { digestOf, isKeyed, isStrayCopy, receivedFingerprint, repeatsCopy, wasReceived } from './format/generations.ts';
+import { BATCH } from './format/records.ts';
+import { type Message, messageKey, type RunData, type Signal } from './format/run.ts';
 
 /** The most inboxes whose index is kept. An index takes about 20 bytes for each signal. */
 const INDEXES_MAX = 64;

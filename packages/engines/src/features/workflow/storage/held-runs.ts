@@ -7,9 +7,9 @@
  */
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { fingerprintOf } from '../../../runtime/fingerprint.ts';
-import { stateOf } from '../run-info.ts';
-import { fieldsIn, type RunData } from './format.ts';
-import { generationOf, nextEpochOf } from './generations.ts';
+import { stateOf } from '../queries/run-info.ts';
+import { generationOf, nextEpochOf } from './format/generations.ts';
+import { fieldsIn, type RunData } from './format/run.ts';
 import type { RunStore } from './run-store.ts';
 
 type Mark = 'held' | 'expired';

@@ -10,9 +10,9 @@ import { CALLER, NO_CALLER } from '../../../runtime/handlers/caller.ts';
 import { checkSize } from '../../../runtime/values/size.ts';
 import { StoredActions } from '../../queue/producer/stored-actions.ts';
 import { VALUE_MAX_BYTES as JOB_MAX_BYTES } from '../../queue-jobs/new-jobs.ts';
-import type { EventMarks } from '../events/marks.ts';
-import { FORMAT, jobIdOf, messageKey, NO_PROGRESS, type Restart, type RunData, type Signal } from './format.ts';
-import { generationOf, nextEpochOf, remembered } from './generations.ts';
+import type { EventMarks } from './events/marks.ts';
+import { generationOf, nextEpochOf, remembered } from './format/generations.ts';
+import { FORMAT, jobIdOf, messageKey, NO_PROGRESS, type Restart, type RunData, type Signal } from './format/run.ts';
 import type { RunStore } from './run-store.ts';
 
 const RELAYS_MAX = 100_000;

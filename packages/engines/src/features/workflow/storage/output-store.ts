@@ -8,9 +8,9 @@ import type { OutputWrite } from '../../../ports/journal-store.ts';
 import type { QueueJobState } from '../../../ports/queue-store.ts';
 import { isTransient } from '../../../runtime/errors/classify.ts';
 import { Announcements } from '../../queue/announcements.ts';
-import { BATCH } from '../storage/records.ts';
-import type { Records } from '../storage/run-batches.ts';
-import type { RunStore } from '../storage/run-store.ts';
+import { BATCH } from './format/records.ts';
+import type { Records } from './run-batches.ts';
+import type { RunStore } from './run-store.ts';
 
 const JOBS_PER_READ = 100;
 const GAP_PER_READER_MS = 0.05;

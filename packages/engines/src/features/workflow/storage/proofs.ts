@@ -7,8 +7,8 @@
 import type { Context } from '../../../runtime/context.ts';
 import { fingerprintOf } from '../../../runtime/fingerprint.ts';
 import { microtasksDrained } from '../../../runtime/process/microtasks.ts';
-import type { Proof } from './format.ts';
-import { listStartsOf } from './generations.ts';
+import { listStartsOf } from './format/generations.ts';
+import type { Proof } from './format/run.ts';
 import { RunStores } from './run-store.ts';
 
 /**

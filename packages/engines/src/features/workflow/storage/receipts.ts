@@ -1,7 +1,7 @@
 /** Finds out whether an inbox still has a message that was posted to it. */
 import { Batcher } from '@quorate/env/async';
 import { LruMap } from '@quorate/patterns/resilience';
-import { BATCH } from './records.ts';
+import { BATCH } from './format/records.ts';
 
 const INBOXES_MAX = 1000;
 /** Finds the digests of proofs in a record. A store may add spaces to its JSON. */

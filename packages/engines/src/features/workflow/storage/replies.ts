@@ -11,9 +11,9 @@ import type { Context } from '../../../runtime/context.ts';
 import { fingerprintOf } from '../../../runtime/fingerprint.ts';
 import { REQUEST_TIMEOUT_MS } from '../../../runtime/intercept.ts';
 import type { Reading } from '../../../runtime/values/values.ts';
-import { messageKey, type Outcome, type Signal } from './format.ts';
-import { OPERATOR_ID } from './generations.ts';
-import { BATCH, packItem, unpackItem } from './records.ts';
+import { OPERATOR_ID } from './format/generations.ts';
+import { BATCH, packItem, unpackItem } from './format/records.ts';
+import { messageKey, type Outcome, type Signal } from './format/run.ts';
 
 /** How long a reply is kept. If the request has no `dedupeKey`, its sender deletes the reply after reading it. */
 const REPLY_KEEP_MS = 7 * 86_400_000;

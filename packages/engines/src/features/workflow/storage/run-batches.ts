@@ -3,7 +3,7 @@ import { Batcher } from '@quorate/env/async';
 import type { JournalRead, JournalStore, JournalWrite } from '../../../ports/journal-store.ts';
 import type { QueueStore, StoredQueueJob } from '../../../ports/queue-store.ts';
 import { isTransient } from '../../../runtime/errors/classify.ts';
-import { BATCH } from './records.ts';
+import { BATCH } from './format/records.ts';
 
 export const JOBS_PER_READ = 100;
 /**

@@ -10,8 +10,8 @@ import type { Queue } from '../../queue/queue.ts';
 import { countWaiting } from '../../queue/worker/job-stats.ts';
 import { Meter } from '../../stats/meter.ts';
 import type { DeadlineTimers } from './deadline-jobs.ts';
-import { fieldsIn, runDataOf } from './format.ts';
-import { startFingerprintOf } from './generations.ts';
+import { startFingerprintOf } from './format/generations.ts';
+import { fieldsIn, runDataOf } from './format/run.ts';
 
 /** The result of an attempt to start a run. */
 export interface Start {

@@ -24,6 +24,8 @@ import { isSeen, type Seen } from '../../queue/management/seen-jobs.ts';
 import { Queue } from '../../queue/queue.ts';
 import { DeadlineTimers } from './deadline-jobs.ts';
 import { FirstSignals } from './first-signals.ts';
+import { isObsolete, listStartsOf } from './format/generations.ts';
+import { itemsIn, itemText } from './format/records.ts';
 import {
   type Cancellation,
   DEFAULT_LIMITS,
@@ -41,15 +43,13 @@ import {
   resultMessage,
   type Signal,
   signalQueueOf,
-} from './format.ts';
-import { isObsolete, listStartsOf } from './generations.ts';
+} from './format/run.ts';
+import { UnreadSignals } from './format/unread-signals.ts';
 import { type Behind, InboxWriter, type InboxWriterOptions, type Post, type PostResult } from './inbox-writer.ts';
 import { Receipts } from './receipts.ts';
-import { itemsIn, itemText } from './records.ts';
 import { Replies, type Reply } from './replies.ts';
 import { JOBS_PER_READ, type Records, RunBatches } from './run-batches.ts';
 import { RunStarts } from './run-starts.ts';
-import { UnreadSignals } from './unread-signals.ts';
 
 const SEND_ATTEMPTS = 3;
 const STORES_MAX = 1000;

@@ -6,10 +6,10 @@
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { WhenUsedOptions } from '../../../runtime/identity.ts';
-import { stateOf } from '../run-info.ts';
+import { stateOf } from '../queries/run-info.ts';
 import { checkRepeatedSignal } from './first-signals.ts';
-import { isFinished, jobIdOf, type RunLimits, type Signal, STORE_LIMITS } from './format.ts';
-import { isKeyed, withFingerprint } from './generations.ts';
+import { isKeyed, withFingerprint } from './format/generations.ts';
+import { isFinished, jobIdOf, type RunLimits, type Signal, STORE_LIMITS } from './format/run.ts';
 import type { Behind } from './inbox-writer.ts';
 import type { RelayedSignal, RunStore } from './run-store.ts';
 import { type StartingSignal, signalOrStart } from './start-with.ts';

@@ -4,8 +4,8 @@
  */
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import type { Reading } from '../../../runtime/values/values.ts';
-import type { Entry, Message } from './format.ts';
-import { listStartsOf } from './generations.ts';
+import { listStartsOf } from './format/generations.ts';
+import type { Entry, Message } from './format/run.ts';
 import type { RunStore } from './run-store.ts';
 
 const ATTEMPTS = 3;

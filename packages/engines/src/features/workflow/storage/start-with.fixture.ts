@@ -9,7 +9,7 @@ import { MemoryBackend } from '../../../backends/memory/index.ts';
 import { LossyLink } from '../../../backends/memory/lossy-link.fixture.ts';
 import { Coordinator } from '../../../coordinator.ts';
 import { sleep } from '../../../runtime/async/time.ts';
-import type { WorkflowScope } from '../scope.ts';
+import type { WorkflowScope } from '../definition/scope.ts';
 
 const TTL_MS = 600;
 const FAULTS_UNTIL_MS = 6000;

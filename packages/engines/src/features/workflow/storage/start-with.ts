@@ -7,9 +7,11 @@ import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { CALLER } from '../../../runtime/handlers/caller.ts';
 import { randomId } from '../../../runtime/random-id.ts';
-import { EventMarks } from '../events/marks.ts';
-import { stateOf } from '../run-info.ts';
-import { ANY_VERSION } from '../versions/any-version.ts';
+import { ANY_VERSION } from '../control/any-version.ts';
+import { stateOf } from '../queries/run-info.ts';
+import { EventMarks } from './events/marks.ts';
+import { carriedDigests, isKeyed, isObsolete, listStartsOf, wasReceived } from './format/generations.ts';
+import { itemsIn } from './format/records.ts';
 import {
   type Entry,
   fieldsIn,
@@ -26,12 +28,10 @@ import {
   runJob,
   type Signal,
   STORE_LIMITS,
-} from './format.ts';
-import { carriedDigests, isKeyed, isObsolete, listStartsOf, wasReceived } from './generations.ts';
+} from './format/run.ts';
 import { isMarked, markRun, unmarkRun } from './held-runs.ts';
 import type { PostResult } from './inbox-writer.ts';
 import { copyFor, countRelays, isPassedOnAmong, leaveBehind, nextRunText, type RunCode } from './next-run.ts';
-import { itemsIn } from './records.ts';
 import type { RunStore } from './run-store.ts';
 
 /**

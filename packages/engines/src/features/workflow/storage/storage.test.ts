@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { type Setting, simulated } from '../workflow.fixture.ts';
-import { jobIdOf } from './format.ts';
+import { jobIdOf } from './format/run.ts';
 import type { Port } from './run-store.ts';
 
 /** Replaces a method of the store. The replacement gets the original first. */

@@ -3,23 +3,23 @@
  * action is idempotent. A repeated start is recognised by the event that its run has stored, and a repeated signal or
  * cancellation by an id derived from its event.
  */
-import type { NewQueueJob } from '../../../ports/queue-store.ts';
-import { EngineError, invalid, shown } from '../../../runtime/errors/engine-error.ts';
-import { comparesContent } from '../../../runtime/identity.ts';
-import { checkKnown, checkName } from '../../../runtime/validation/arguments.ts';
-import type { ActionEvent, ActionTry, Cause } from '../../queue/producer/stored-actions.ts';
-import { JOB_OPTIONS } from '../../queue-jobs/job-options.ts';
-import type { QueueSchema } from '../../queue-jobs/schema.ts';
-import { committedRun } from '../committed-starts.ts';
-import type { SignalSender } from '../control/signal-sender.ts';
-import { SIGNAL_OPTIONS, type WorkflowSignalOptions, type WorkflowStartOptions } from '../options.ts';
-import { stateOf } from '../run-info.ts';
-import type { WorkflowSignalInput, WorkflowSignals } from '../schemas.ts';
-import { cancelMessage, fieldsIn, isFinished, jobIdOf, type Origin, type Signal } from '../storage/format.ts';
-import type { Start } from '../storage/run-starts.ts';
-import type { RunStore } from '../storage/run-store.ts';
-import { giveUpFailedRun } from '../storage/start-with.ts';
-import { isAfterOrigin } from './origin.ts';
+import type { NewQueueJob } from '../../../../ports/queue-store.ts';
+import { EngineError, invalid, shown } from '../../../../runtime/errors/engine-error.ts';
+import { comparesContent } from '../../../../runtime/identity.ts';
+import { checkKnown, checkName } from '../../../../runtime/validation/arguments.ts';
+import type { ActionEvent, ActionTry, Cause } from '../../../queue/producer/stored-actions.ts';
+import { JOB_OPTIONS } from '../../../queue-jobs/job-options.ts';
+import type { QueueSchema } from '../../../queue-jobs/schema.ts';
+import { SIGNAL_OPTIONS, type WorkflowSignalOptions, type WorkflowStartOptions } from '../../definition/options.ts';
+import type { WorkflowSignalInput, WorkflowSignals } from '../../definition/schemas.ts';
+import { stateOf } from '../../queries/run-info.ts';
+import { committedRun } from '../../storage/committed-starts.ts';
+import { isAfterOrigin } from '../../storage/events/origin.ts';
+import { cancelMessage, fieldsIn, isFinished, jobIdOf, type Origin, type Signal } from '../../storage/format/run.ts';
+import type { Start } from '../../storage/run-starts.ts';
+import type { RunStore } from '../../storage/run-store.ts';
+import { giveUpFailedRun } from '../../storage/start-with.ts';
+import type { SignalSender } from '../signal-sender.ts';
 
 type StartOptions = Omit<WorkflowStartOptions, 'tx'>;
 type SignalOptions<I = unknown> = Omit<WorkflowSignalOptions<never, boolean, I>, 'tx'>;

@@ -3,13 +3,13 @@
  * `workflow-triggers/<workflow>/<stream and group>`, because it may run in another process, or in none at the moment.
  */
 import { Batcher, nextMicrotask } from '@quorate/env/async';
-import { readEach } from '../../../runtime/async/read-each.ts';
-import { recordsUnder } from '../../../runtime/async/read-records.ts';
-import { fingerprintOf } from '../../../runtime/fingerprint.ts';
-import type { ActionEvent } from '../../queue/producer/stored-actions.ts';
-import { Log } from '../../stream/storage/log.ts';
-import { cursorsOf } from '../../stream/storage/records.ts';
-import type { RunStore } from '../storage/run-store.ts';
+import { readEach } from '../../../../runtime/async/read-each.ts';
+import { recordsUnder } from '../../../../runtime/async/read-records.ts';
+import { fingerprintOf } from '../../../../runtime/fingerprint.ts';
+import type { ActionEvent } from '../../../queue/producer/stored-actions.ts';
+import { Log } from '../../../stream/storage/log.ts';
+import { cursorsOf } from '../../../stream/storage/records.ts';
+import type { RunStore } from '../../storage/run-store.ts';
 
 /** A trigger lists itself before it creates its group. After this long without a group, it counts as removed. */
 const JOINING_MS = 60_000;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { memoryOf } from '../../../runtime/process/memory.ts';
-import { DAY, type Setting, simulated } from '../workflow.fixture.ts';
+import { memoryOf } from '../../../../runtime/process/memory.ts';
+import { DAY, type Setting, simulated } from '../../workflow.fixture.ts';
 import type { WorkflowTriggerAction } from './run-actions.ts';
 
 type Actions = WorkflowTriggerAction | WorkflowTriggerAction[];

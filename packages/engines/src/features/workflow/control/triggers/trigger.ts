@@ -5,16 +5,16 @@
 
 import { Batcher } from '@quorate/env/async';
 import { heapSizeOf } from '@quorate/patterns/resilience';
-import type { NewQueueJob } from '../../../ports/queue-store.ts';
-import { isTransient } from '../../../runtime/errors/classify.ts';
-import { EngineError } from '../../../runtime/errors/engine-error.ts';
-import { inRequests } from '../../queue/producer/job-trigger.ts';
-import { type ActionTry, type Cause, isRefusal, StoredActions } from '../../queue/producer/stored-actions.ts';
-import type { TriggerTarget } from '../../queue/producer/triggers.ts';
-import type { Companion } from '../../queue-jobs/companion-queues.ts';
-import { BATCH } from '../storage/records.ts';
-import type { Start } from '../storage/run-starts.ts';
-import type { RunStore } from '../storage/run-store.ts';
+import type { NewQueueJob } from '../../../../ports/queue-store.ts';
+import { isTransient } from '../../../../runtime/errors/classify.ts';
+import { EngineError } from '../../../../runtime/errors/engine-error.ts';
+import { inRequests } from '../../../queue/producer/job-trigger.ts';
+import { type ActionTry, type Cause, isRefusal, StoredActions } from '../../../queue/producer/stored-actions.ts';
+import type { TriggerTarget } from '../../../queue/producer/triggers.ts';
+import type { Companion } from '../../../queue-jobs/companion-queues.ts';
+import { BATCH } from '../../storage/format/records.ts';
+import type { Start } from '../../storage/run-starts.ts';
+import type { RunStore } from '../../storage/run-store.ts';
 import {
   type MessageEffect,
   RunActions,

@@ -8,7 +8,7 @@ import type { NewQueueJob, StoredQueueJob } from '../../../../ports/queue-store.
 import type { Context } from '../../../../runtime/context.ts';
 import { errorDetailsOf } from '../../../../runtime/errors/error-details.ts';
 import { CALLER, type Caller, NO_CALLER } from '../../../../runtime/handlers/caller.ts';
-import { deadlineOf } from '../../deadline.ts';
+import { deadlineOf } from '../../control/deadline.ts';
 import {
   cancelMessage,
   childTokenOf,
@@ -23,7 +23,7 @@ import {
   type RunData,
   resultMessage,
   runJob,
-} from '../../storage/format.ts';
+} from '../../storage/format/run.ts';
 import { type RunStore, RunStores } from '../../storage/run-store.ts';
 import type { ChildSpec } from '../function/workflow-scope.ts';
 import type { ClaimedRun, Journal } from '../journal/journal.ts';

@@ -19,7 +19,7 @@ import {
   type Proof,
   type RunData,
   type RunFailure,
-} from '../../storage/format.ts';
+} from '../../storage/format/run.ts';
 import { isLost, isProven, ParentChecks } from '../../storage/proofs.ts';
 import type { RunStore } from '../../storage/run-store.ts';
 import type { ClaimedRun, Journal } from '../journal/journal.ts';

@@ -5,10 +5,10 @@
 import type { Env } from '@quorate/env';
 import { type SimNode, World } from '@quorate/sim/world';
 import { expect } from 'vitest';
-import { MemoryBackend } from '../../../backends/memory/index.ts';
-import { LossyLink } from '../../../backends/memory/lossy-link.fixture.ts';
-import { Coordinator } from '../../../coordinator.ts';
-import { sleep } from '../../../runtime/async/time.ts';
+import { MemoryBackend } from '../../../../backends/memory/index.ts';
+import { LossyLink } from '../../../../backends/memory/lossy-link.fixture.ts';
+import { Coordinator } from '../../../../coordinator.ts';
+import { sleep } from '../../../../runtime/async/time.ts';
 
 const TTL_MS = 600;
 const FAULTS_UNTIL_MS = 4000;

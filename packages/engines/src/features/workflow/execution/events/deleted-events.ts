@@ -4,10 +4,10 @@
  * none of the wait's notices names a deleted event, the wait has lost nothing.
  */
 import { kafkaHash } from '@quorate/patterns/partitioning';
-import type { Snapshot } from '../../stream/storage/records.ts';
-import type { Origin } from '../storage/format.ts';
-import type { Wait } from './marks.ts';
-import type { Topic } from './topic.ts';
+import type { Snapshot } from '../../../stream/storage/records.ts';
+import type { Wait } from '../../storage/events/marks.ts';
+import type { Topic } from '../../storage/events/topic.ts';
+import type { Origin } from '../../storage/format/run.ts';
 
 /**
  * Returns the stream position up to which a topic's `waitFor` calls no longer need the events. It is the highest of

@@ -1,10 +1,10 @@
 import { expect, test, vi } from 'vitest';
-import { Coordinator } from '../../../coordinator.ts';
-import type { FailedWork } from '../../../runtime/handlers/work.ts';
-import type { StreamOptions } from '../../stream/options.ts';
-import { defineWorkflow } from '../contract.ts';
-import type { WorkflowScope } from '../scope.ts';
-import { DAY, permanent, type Setting, simulated } from '../workflow.fixture.ts';
+import { Coordinator } from '../../../../coordinator.ts';
+import type { FailedWork } from '../../../../runtime/handlers/work.ts';
+import type { StreamOptions } from '../../../stream/options.ts';
+import { defineWorkflow } from '../../definition/contract.ts';
+import type { WorkflowScope } from '../../definition/scope.ts';
+import { DAY, permanent, type Setting, simulated } from '../../workflow.fixture.ts';
 
 const HOUR = 3_600_000;
 

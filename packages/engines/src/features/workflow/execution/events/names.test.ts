@@ -1,7 +1,7 @@
 /** Which events go to `waitFor` calls with different names. */
 import { expect, test, vi } from 'vitest';
-import type { WorkflowScope } from '../scope.ts';
-import { type Setting, simulated } from '../workflow.fixture.ts';
+import type { WorkflowScope } from '../../definition/scope.ts';
+import { type Setting, simulated } from '../../workflow.fixture.ts';
 
 type Next = (name: string, wanted?: string) => Promise<string>;
 

@@ -1,19 +1,19 @@
 /** Reads the events of one key for one `waitFor` call, until an event matches. */
 import { reasonOf } from '@quorate/patterns/base';
 import { describeWorkflowCall, type WorkflowCallId, type WorkflowMatch } from '@quorate/patterns/workflow';
-import type { StoredStreamEvent } from '../../../ports/stream-store.ts';
-import { isCallbackFailure } from '../../../runtime/errors/classify.ts';
-import { EngineError } from '../../../runtime/errors/engine-error.ts';
-import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
-import { validated } from '../../queue-jobs/schema.ts';
-import { eventOf, type StreamEvent } from '../../stream/events.ts';
-import type { StreamSource } from '../../stream/source.ts';
-import type { Snapshot } from '../../stream/storage/records.ts';
-import { eventsAt, positionBefore, positionsOfKey } from '../../stream/storage/search.ts';
-import { detailsOfThrown } from '../execution/function/original-errors.ts';
-import { type Origin, storable } from '../storage/format.ts';
-import { isAfterOrigin } from './origin.ts';
-import type { Topic } from './topic.ts';
+import type { StoredStreamEvent } from '../../../../ports/stream-store.ts';
+import { isCallbackFailure } from '../../../../runtime/errors/classify.ts';
+import { EngineError } from '../../../../runtime/errors/engine-error.ts';
+import type { ErrorDetails } from '../../../../runtime/errors/error-details.ts';
+import { validated } from '../../../queue-jobs/schema.ts';
+import { eventOf, type StreamEvent } from '../../../stream/events.ts';
+import type { StreamSource } from '../../../stream/source.ts';
+import type { Snapshot } from '../../../stream/storage/records.ts';
+import { eventsAt, positionBefore, positionsOfKey } from '../../../stream/storage/search.ts';
+import { isAfterOrigin } from '../../storage/events/origin.ts';
+import type { Topic } from '../../storage/events/topic.ts';
+import { type Origin, storable } from '../../storage/format/run.ts';
+import { detailsOfThrown } from '../function/original-errors.ts';
 
 /** The size of a scan's first page. It is small, because usually the first event matches. */
 const PAGE_MIN = 16;

@@ -9,19 +9,19 @@ import {
   type WorkflowEffect,
   workflowCallKey,
 } from '@quorate/patterns/workflow';
-import { STREAM_PAGE_MAX } from '../../../ports/stream-store.ts';
-import { readEach } from '../../../runtime/async/read-each.ts';
-import { shown } from '../../../runtime/errors/engine-error.ts';
-import { Operation } from '../../../runtime/tracing/operation.ts';
-import type { Log } from '../../stream/storage/log.ts';
-import { cursorsOf, type Snapshot } from '../../stream/storage/records.ts';
-import type { FunctionHost } from '../execution/function/function-host.ts';
-import { type ClaimedRun, claimLost, type Journal } from '../execution/journal/journal.ts';
-import type { CallEntry, Origin } from '../storage/format.ts';
+import { STREAM_PAGE_MAX } from '../../../../ports/stream-store.ts';
+import { readEach } from '../../../../runtime/async/read-each.ts';
+import { shown } from '../../../../runtime/errors/engine-error.ts';
+import { Operation } from '../../../../runtime/tracing/operation.ts';
+import type { Log } from '../../../stream/storage/log.ts';
+import { cursorsOf, type Snapshot } from '../../../stream/storage/records.ts';
+import type { SearchState, Wait } from '../../storage/events/marks.ts';
+import { register, unregister } from '../../storage/events/registry.ts';
+import type { SearchNote } from '../../storage/format/events.ts';
+import type { CallEntry, Origin } from '../../storage/format/run.ts';
+import type { FunctionHost } from '../function/function-host.ts';
+import { type ClaimedRun, claimLost, type Journal } from '../journal/journal.ts';
 import { hasGap, isGapHarmless, lacksRewound } from './deleted-events.ts';
-import type { SearchNote } from './format.ts';
-import type { SearchState, Wait } from './marks.ts';
-import { register, unregister } from './registry.ts';
 import { type Match, Scan, type ScanningRun } from './scan.ts';
 import type { Wakers } from './wakers.ts';
 

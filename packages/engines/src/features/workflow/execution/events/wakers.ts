@@ -4,20 +4,20 @@
  */
 import { Batcher } from '@quorate/env/async';
 import { reasonOf } from '@quorate/patterns/base';
-import type { DueAnswer } from '../../../ports/due-work.ts';
-import { isOutage } from '../../../runtime/errors/classify.ts';
-import { fingerprintOf } from '../../../runtime/fingerprint.ts';
-import { withoutAsyncContext } from '../../../runtime/process/async-context.ts';
-import type { StreamConsumer } from '../../stream/consuming/stream-consumer.ts';
-import type { StreamEvent } from '../../stream/events.ts';
-import { join } from '../../stream/groups.ts';
-import type { StreamGroupOwner } from '../../stream/options.ts';
-import type { Log } from '../../stream/storage/log.ts';
-import { Stream } from '../../stream/stream.ts';
-import type { WorkflowWorkOptions } from '../options.ts';
-import { BATCH } from '../storage/records.ts';
-import type { RunStore } from '../storage/run-store.ts';
-import { forWaits } from './registry.ts';
+import type { DueAnswer } from '../../../../ports/due-work.ts';
+import { isOutage } from '../../../../runtime/errors/classify.ts';
+import { fingerprintOf } from '../../../../runtime/fingerprint.ts';
+import { withoutAsyncContext } from '../../../../runtime/process/async-context.ts';
+import type { StreamConsumer } from '../../../stream/consuming/stream-consumer.ts';
+import type { StreamEvent } from '../../../stream/events.ts';
+import { join } from '../../../stream/groups.ts';
+import type { StreamGroupOwner } from '../../../stream/options.ts';
+import type { Log } from '../../../stream/storage/log.ts';
+import { Stream } from '../../../stream/stream.ts';
+import type { WorkflowWorkOptions } from '../../definition/options.ts';
+import { forWaits } from '../../storage/events/registry.ts';
+import { BATCH } from '../../storage/format/records.ts';
+import type { RunStore } from '../../storage/run-store.ts';
 
 /**
  * The default interval at which a worker polls for streams that other workers of its workflow have joined. It equals

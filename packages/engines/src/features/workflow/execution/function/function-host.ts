@@ -22,9 +22,8 @@ import { inThisAsyncContext } from '../../../../runtime/process/async-context.ts
 import { microtasksDrained } from '../../../../runtime/process/microtasks.ts';
 import { randomId } from '../../../../runtime/random-id.ts';
 import { checkName } from '../../../../runtime/validation/arguments.ts';
-import type { WorkflowFunction } from '../../scope.ts';
-import { type Entry, type Outcome, storable } from '../../storage/format.ts';
-import { RunProgress } from '../progress.ts';
+import type { WorkflowFunction } from '../../definition/scope.ts';
+import { type Entry, type Outcome, storable } from '../../storage/format/run.ts';
 import { checkPromise, countAwait, follow, followMember } from '../promises/call-promises.ts';
 import { withRaces, wrapRaces } from '../promises/race-watch.ts';
 import { markThrown, PromiseOwner, watchPromises } from '../promises/rejections.ts';
@@ -32,6 +31,7 @@ import { CallOrder, RECEIVE_ADVICE } from '../promises/traced-runs.ts';
 import { CallErrors } from './causes.ts';
 import type { CallObserver } from './kept-places.ts';
 import { copyToThrow, detailsOfThrown } from './original-errors.ts';
+import { RunProgress } from './progress.ts';
 import { randomOf } from './random.ts';
 import { type Branch, type BranchCall, type CallArguments, type ScopeTarget, scopeOf } from './workflow-scope.ts';
 

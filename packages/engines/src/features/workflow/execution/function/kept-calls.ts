@@ -1,7 +1,7 @@
 /** Handles the kept calls of a redriven run: it records their earlier outcomes again, without executing them. */
 import { type ContinuedJournal, type WorkflowEffect, workflowCallKey } from '@quorate/patterns/workflow';
 import type { ErrorDetails } from '../../../../runtime/errors/error-details.ts';
-import type { CallEntry, Entry } from '../../storage/format.ts';
+import type { CallEntry, Entry } from '../../storage/format/run.ts';
 import type { ClaimedRun, Journal } from '../journal/journal.ts';
 
 interface Run extends ClaimedRun {

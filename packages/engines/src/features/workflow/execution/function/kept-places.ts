@@ -7,7 +7,7 @@
  */
 import { describeWorkflowCall, type WorkflowCallId, workflowCallKey } from '@quorate/patterns/workflow';
 import { invalid } from '../../../../runtime/errors/engine-error.ts';
-import type { Entry } from '../../storage/format.ts';
+import type { Entry } from '../../storage/format/run.ts';
 
 /**
  * Called for each call that a function makes. `cause` is the last call whose outcome the function had seen by then. The

@@ -5,7 +5,7 @@
  */
 import { workflowCallKey } from '@quorate/patterns/workflow';
 import { type ErrorDetails, errorDetailsOf, errorFromDetails } from '../../../../runtime/errors/error-details.ts';
-import type { Entry, Note } from '../../storage/format.ts';
+import type { Entry, Note } from '../../storage/format/run.ts';
 
 /** Maps an error's details, and each error that was rebuilt from them, to the value that was originally thrown. */
 const originals = new WeakMap<object, unknown>();

@@ -6,8 +6,8 @@ import { isCallbackFailure } from '../../../../runtime/errors/classify.ts';
 import { shown } from '../../../../runtime/errors/engine-error.ts';
 import { errorDetailsOf } from '../../../../runtime/errors/error-details.ts';
 import { type QueueSchema, validated, validatedEagerly } from '../../../queue-jobs/schema.ts';
-import type { Definition } from '../../options.ts';
-import { type Outcome, storable } from '../../storage/format.ts';
+import type { Definition } from '../../definition/options.ts';
+import { type Outcome, storable } from '../../storage/format/run.ts';
 
 async function checked(schema: QueueSchema | undefined, what: string, outcome: Outcome): Promise<Outcome> {
   if (schema === undefined || outcome.kind !== 'done') return outcome;

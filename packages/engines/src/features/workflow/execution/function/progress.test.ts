@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
-import type { Coordinator } from '../../../coordinator.ts';
-import { simulated } from '../workflow.fixture.ts';
+import type { Coordinator } from '../../../../coordinator.ts';
+import { simulated } from '../../workflow.fixture.ts';
 
 test('get() shows the latest progress of the function and of a running step', () =>
   simulated(async ({ shared, pass }) => {

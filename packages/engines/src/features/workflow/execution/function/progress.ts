@@ -2,8 +2,8 @@
  * Holds the latest value of `wf.progress()`. The value is not part of the journal. It is stored when the run's claim is
  * renewed or ends. A replay reports all earlier values again, so nothing is stored until the replay has caught up.
  */
-import { storedCopy } from '../../../runtime/values/format.ts';
-import type { Values } from '../../../runtime/values/values.ts';
+import { storedCopy } from '../../../../runtime/values/format.ts';
+import type { Values } from '../../../../runtime/values/values.ts';
 
 const MAX_BYTES = 16_384;
 /** The limit after encoding. It is higher, because a codec may enlarge a value. */

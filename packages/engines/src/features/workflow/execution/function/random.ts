@@ -1,6 +1,6 @@
 /** The random numbers of a workflow function, which are the same in every replay. */
 import { fingerprintOf } from '../../../../runtime/fingerprint.ts';
-import type { RunData } from '../../storage/format.ts';
+import type { RunData } from '../../storage/format/run.ts';
 
 /**
  * Returns the seed of a run's random numbers. The seed is a digest of the run's token, and not the token itself. An

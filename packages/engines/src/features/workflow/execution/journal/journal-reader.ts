@@ -9,18 +9,18 @@ import {
 import type { ListLengths } from '../../../../ports/queue-store.ts';
 import { EngineError } from '../../../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../../../runtime/errors/error-details.ts';
-import { EventMarks } from '../../events/marks.ts';
-import { childKey, type Entry, isNote, type Message, type Note } from '../../storage/format.ts';
+import { EventMarks } from '../../storage/events/marks.ts';
+import { itemsIn } from '../../storage/format/records.ts';
+import { childKey, type Entry, isNote, type Message, type Note } from '../../storage/format/run.ts';
 import { isLost } from '../../storage/proofs.ts';
-import { itemsIn } from '../../storage/records.ts';
 import type { Reply } from '../../storage/replies.ts';
 import { relayCommitted } from '../../storage/signal-relay.ts';
-import { LostSenders } from '../children/lost-senders.ts';
 import type { ClaimedRun } from '../claimed-run.ts';
 import { WrittenErrors } from '../function/original-errors.ts';
-import { Messages } from '../messages.ts';
 import { JournalSummary } from './journal-summary.ts';
 import { ListState } from './list-state.ts';
+import { LostSenders } from './lost-senders.ts';
+import { Messages } from './messages.ts';
 import { OpenWaits } from './open-waits.ts';
 import { persist } from './persist.ts';
 

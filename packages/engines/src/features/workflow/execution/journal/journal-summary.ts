@@ -1,6 +1,6 @@
 import { workflowCallKey } from '@quorate/patterns/workflow';
 import type { ErrorDetails } from '../../../../runtime/errors/error-details.ts';
-import type { Entry } from '../../storage/format.ts';
+import type { Entry } from '../../storage/format/run.ts';
 
 /** What statistics and listings need to know of a journal. */
 export class JournalSummary {

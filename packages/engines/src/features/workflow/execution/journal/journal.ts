@@ -13,9 +13,9 @@ import type { JournalWrite } from '../../../../ports/journal-store.ts';
 import type { ListLengths } from '../../../../ports/queue-store.ts';
 import { EngineError } from '../../../../runtime/errors/engine-error.ts';
 import { type CallWithEpoch, pendingRedrive } from '../../control/redrive-plan.ts';
-import type { CallEntry, ChildRun, Entry, Note, Proof } from '../../storage/format.ts';
+import { itemText, RECORD_LENGTH } from '../../storage/format/records.ts';
+import type { CallEntry, ChildRun, Entry, Note, Proof } from '../../storage/format/run.ts';
 import { digestOf } from '../../storage/proofs.ts';
-import { itemText, RECORD_LENGTH } from '../../storage/records.ts';
 import type { ClaimedRun } from '../claimed-run.ts';
 import { Diverged, JournalReader } from './journal-reader.ts';
 

@@ -3,7 +3,7 @@
  * record that their proof names.
  */
 import { workflowCallKey, workflowTraitsOf } from '@quorate/patterns/workflow';
-import type { Entry, Message, Proof } from '../../storage/format.ts';
+import type { Entry, Message, Proof } from '../../storage/format/run.ts';
 
 const OUTCOMES: readonly string[] = ['done', 'failed', 'abandoned'];
 

@@ -4,16 +4,23 @@
  */
 import { reasonOf } from '@quorate/patterns/base';
 import type { WorkflowCallId, WorkflowMessage } from '@quorate/patterns/workflow';
-import { isCallbackFailure } from '../../../runtime/errors/classify.ts';
-import { shown } from '../../../runtime/errors/engine-error.ts';
-import { type ErrorDetails, errorDetailsOf } from '../../../runtime/errors/error-details.ts';
-import { byteLength } from '../../../runtime/values/size.ts';
-import { validated } from '../../queue-jobs/schema.ts';
-import type { Definition } from '../options.ts';
-import { type Cancellation, type Message, messageKey, type RunData, type Signal, storable } from '../storage/format.ts';
-import { isObsolete, isStrayCopy, wasReceived } from '../storage/generations.ts';
-import { type Reply, rejectionAddressOf } from '../storage/replies.ts';
-import { UnreadSignals } from '../storage/unread-signals.ts';
+import { isCallbackFailure } from '../../../../runtime/errors/classify.ts';
+import { shown } from '../../../../runtime/errors/engine-error.ts';
+import { type ErrorDetails, errorDetailsOf } from '../../../../runtime/errors/error-details.ts';
+import { byteLength } from '../../../../runtime/values/size.ts';
+import { validated } from '../../../queue-jobs/schema.ts';
+import type { Definition } from '../../definition/options.ts';
+import { isObsolete, isStrayCopy, wasReceived } from '../../storage/format/generations.ts';
+import {
+  type Cancellation,
+  type Message,
+  messageKey,
+  type RunData,
+  type Signal,
+  storable,
+} from '../../storage/format/run.ts';
+import { UnreadSignals } from '../../storage/format/unread-signals.ts';
+import { type Reply, rejectionAddressOf } from '../../storage/replies.ts';
 
 /** Thrown on reading a `terminate` message in the run's inbox, so that the worker executes no more of the run. */
 export class Terminated extends Error {}

@@ -3,7 +3,7 @@
  * Before the journal writes such an entry, it checks that no transaction committed a signal before the deadline.
  */
 import { type WorkflowCallId, workflowCallKey, workflowTraitsOf } from '@quorate/patterns/workflow';
-import type { Entry } from '../../storage/format.ts';
+import type { Entry } from '../../storage/format/run.ts';
 
 export class OpenWaits {
   /** The deadlines of the waits, by call. */

@@ -6,7 +6,7 @@ import { reasonOf } from '@quorate/patterns/base';
 import { backoff, retry } from '../../../../runtime/async/retry.ts';
 import { DENIED_MS, isDenied, isOutage, isTooLarge, LARGE_BYTES } from '../../../../runtime/errors/classify.ts';
 import { isEngineError } from '../../../../runtime/errors/engine-error.ts';
-import type { Definition } from '../../options.ts';
+import type { Definition } from '../../definition/options.ts';
 
 interface Run {
   readonly definition: Definition;

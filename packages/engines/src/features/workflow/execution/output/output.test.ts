@@ -1,12 +1,12 @@
 import { expect, test, vi } from 'vitest';
-import { Coordinator } from '../../../coordinator.ts';
-import type { Backend } from '../../../ports/backend.ts';
-import { EncodedValue } from '../../../runtime/values/codec.ts';
-import type { WorkflowStepAttempt } from '../scope.ts';
-import { jobIdOf } from '../storage/format.ts';
-import type { Port } from '../storage/run-store.ts';
-import { DAY, permanent, simulated, untilAborted } from '../workflow.fixture.ts';
-import type { WorkflowChunk } from './reader.ts';
+import { Coordinator } from '../../../../coordinator.ts';
+import type { Backend } from '../../../../ports/backend.ts';
+import { EncodedValue } from '../../../../runtime/values/codec.ts';
+import type { WorkflowStepAttempt } from '../../definition/scope.ts';
+import type { WorkflowChunk } from '../../queries/output-reader.ts';
+import { jobIdOf } from '../../storage/format/run.ts';
+import type { Port } from '../../storage/run-store.ts';
+import { DAY, permanent, simulated, untilAborted } from '../../workflow.fixture.ts';
 
 async function all<T>(chunks: AsyncIterable<WorkflowChunk<T>>): Promise<WorkflowChunk<T>[]> {
   const found = [];

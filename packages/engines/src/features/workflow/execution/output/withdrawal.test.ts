@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import type { Coordinator } from '../../../coordinator.ts';
-import type { WorkflowRuns } from '../runs.ts';
-import type { WorkflowStepAttempt } from '../scope.ts';
-import { permanent, simulated, untilAborted } from '../workflow.fixture.ts';
+import type { Coordinator } from '../../../../coordinator.ts';
+import type { WorkflowRuns } from '../../api/runs.ts';
+import type { WorkflowStepAttempt } from '../../definition/scope.ts';
+import { permanent, simulated, untilAborted } from '../../workflow.fixture.ts';
 
 /** Returns the texts that a reader has when the run has ended, if it follows the rule of the manual. */
 async function shown(chats: Pick<WorkflowRuns, 'output'>, id: string): Promise<string[]> {

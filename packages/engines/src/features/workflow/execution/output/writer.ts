@@ -4,17 +4,17 @@
  */
 import type { MemoryAccount } from '@quorate/patterns/resilience';
 import { type WorkflowCallId, workflowCallKey } from '@quorate/patterns/workflow';
-import type { OutputWrite } from '../../../ports/journal-store.ts';
-import { EngineError } from '../../../runtime/errors/engine-error.ts';
-import { microtasksDrained } from '../../../runtime/process/microtasks.ts';
-import { randomId } from '../../../runtime/random-id.ts';
-import { Operation } from '../../../runtime/tracing/operation.ts';
-import { byteLength, checkSize } from '../../../runtime/values/size.ts';
-import type { CallWithEpoch } from '../control/redrive-plan.ts';
-import { type ClaimedRun, claimLost, type Journal } from '../execution/journal/journal.ts';
-import { type CallEntry, stepKeyOf, storable } from '../storage/format.ts';
-import type { OutputMark, OutputRecord, OutputSource } from './format.ts';
-import { type OutputStore, outputStoreOf } from './output-store.ts';
+import type { OutputWrite } from '../../../../ports/journal-store.ts';
+import { EngineError } from '../../../../runtime/errors/engine-error.ts';
+import { microtasksDrained } from '../../../../runtime/process/microtasks.ts';
+import { randomId } from '../../../../runtime/random-id.ts';
+import { Operation } from '../../../../runtime/tracing/operation.ts';
+import { byteLength, checkSize } from '../../../../runtime/values/size.ts';
+import type { CallWithEpoch } from '../../control/redrive-plan.ts';
+import type { OutputMark, OutputRecord, OutputSource } from '../../storage/format/output.ts';
+import { type CallEntry, stepKeyOf, storable } from '../../storage/format/run.ts';
+import { type OutputStore, outputStoreOf } from '../../storage/output-store.ts';
+import { type ClaimedRun, claimLost, type Journal } from '../journal/journal.ts';
 
 const WRITE = new Operation('workflow.output');
 

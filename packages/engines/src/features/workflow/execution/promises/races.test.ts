@@ -1,6 +1,6 @@
 import { expect, expectTypeOf, test, vi } from 'vitest';
-import type { WorkflowRunInfo } from '../../run-info.ts';
-import type { WorkflowScope } from '../../scope.ts';
+import type { WorkflowScope } from '../../definition/scope.ts';
+import type { WorkflowRunInfo } from '../../queries/run-info.ts';
 import { DAY, permanent, type Setting, simulated, untilAborted } from '../../workflow.fixture.ts';
 
 type Lose = (wf: WorkflowScope) => Promise<unknown>;

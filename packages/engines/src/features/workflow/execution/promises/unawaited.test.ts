@@ -1,6 +1,6 @@
 /** Calls that a function leaves behind when it returns, or when its `Promise.all` rejects. */
 import { expect, test } from 'vitest';
-import type { WorkflowScope } from '../../scope.ts';
+import type { WorkflowScope } from '../../definition/scope.ts';
 import { permanent, simulated, untilAborted } from '../../workflow.fixture.ts';
 
 type Run = (wf: WorkflowScope, send: (address: string) => Promise<unknown>) => Promise<unknown>;

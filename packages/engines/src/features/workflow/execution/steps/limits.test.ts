@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { Coordinator } from '../../../../coordinator.ts';
 import { sleep } from '../../../../runtime/async/time.ts';
-import type { WorkflowLimitOptions } from '../../scope.ts';
-import { TICKET_QUEUE } from '../../storage/format.ts';
+import type { WorkflowLimitOptions } from '../../definition/scope.ts';
+import { TICKET_QUEUE } from '../../storage/format/run.ts';
 import { type Setting, simulated, untilAborted } from '../../workflow.fixture.ts';
 
 const ids = (count: number): string[] => Array.from({ length: count }, (_, index) => `run ${index}`);

@@ -9,7 +9,7 @@ import type { ErrorDetails } from '../../../../runtime/errors/error-details.ts';
 import { decideRetry } from '../../../../runtime/errors/retry-decision.ts';
 import { guardedDelay } from '../../../../runtime/handlers/listeners.ts';
 import type { StoredWork } from '../../../../runtime/handlers/work-hooks.ts';
-import type { Definition } from '../../options.ts';
+import type { Definition } from '../../definition/options.ts';
 import type { StepRequest, Task } from '../function/function-host.ts';
 import { detailsOfThrown } from '../function/original-errors.ts';
 

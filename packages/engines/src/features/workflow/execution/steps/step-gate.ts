@@ -14,10 +14,10 @@ import { checkFrom, checkName } from '../../../../runtime/validation/arguments.t
 import type { LockHandle } from '../../../lock/lock-handle.ts';
 import { checkLimit } from '../../../rate-limit/rate-limiter.ts';
 import { checkSize, Semaphore } from '../../../semaphore/semaphore.ts';
-import type { WorkflowLimitOptions } from '../../scope.ts';
-import type { Entry } from '../../storage/format.ts';
+import type { WorkflowLimitOptions } from '../../definition/scope.ts';
+import type { Entry } from '../../storage/format/run.ts';
 import type { ClaimedRun } from '../journal/journal.ts';
-import { RateTurns } from './rate-turns.ts';
+import { RateTurns } from './staggered-retries.ts';
 import { linesOf, type Stage, StepLines, type WaitingStep } from './step-lines.ts';
 
 const WAIT = new Operation('workflow.wait');

@@ -7,9 +7,9 @@ import type { Context } from '../../../../runtime/context.ts';
 import { fingerprintOf } from '../../../../runtime/fingerprint.ts';
 import { UNFINISHED } from '../../../queue/management/keyed-jobs.ts';
 import { type Line, WaitLines } from '../../../queue/wait-lines.ts';
-import type { WorkflowLimitOptions } from '../../scope.ts';
-import { TICKET_QUEUE } from '../../storage/format.ts';
-import { listStartsOf } from '../../storage/generations.ts';
+import type { WorkflowLimitOptions } from '../../definition/scope.ts';
+import { listStartsOf } from '../../storage/format/generations.ts';
+import { TICKET_QUEUE } from '../../storage/format/run.ts';
 import { RunStores } from '../../storage/run-store.ts';
 
 const STAGES = ['permit', 'share', 'rate'] as const;

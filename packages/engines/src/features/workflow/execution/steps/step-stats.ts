@@ -2,7 +2,7 @@
 import type { WorkflowCallEvent } from '@quorate/patterns/workflow';
 import type { ErrorDetails } from '../../../../runtime/errors/error-details.ts';
 import { Meter } from '../../../stats/meter.ts';
-import { jobIdOf } from '../../storage/format.ts';
+import { jobIdOf } from '../../storage/format/run.ts';
 import type { StepRequest } from '../function/function-host.ts';
 import type { ClaimedRun } from '../journal/journal.ts';
 

@@ -14,12 +14,12 @@ import { acquireTransactionSlot } from '../../../../runtime/limiter/transaction-
 import { callSynchronously } from '../../../../runtime/sync-stores.ts';
 import { Operation, type OperationCall } from '../../../../runtime/tracing/operation.ts';
 import { clampDuration } from '../../../../runtime/validation/arguments.ts';
-import type { OutputWriter } from '../../output/writer.ts';
-import { type CallEntry, keyOf, stepKeyOf, storable } from '../../storage/format.ts';
+import { type CallEntry, keyOf, stepKeyOf, storable } from '../../storage/format/run.ts';
 import type { StepRequest, Task } from '../function/function-host.ts';
 import { CheckedChunks } from '../function/outgoing-values.ts';
+import type { RunProgress } from '../function/progress.ts';
 import { claimLost, type Journal, type Reservation } from '../journal/journal.ts';
-import type { RunProgress } from '../progress.ts';
+import type { OutputWriter } from '../output/writer.ts';
 import { eventAfter, isConflict } from './step-failure.ts';
 import type { Admission, GatedRun, StepGate } from './step-gate.ts';
 import { recordStep } from './step-stats.ts';

@@ -8,10 +8,10 @@ import {
   workflowCallKey,
   workflowTraitsOf,
 } from '@quorate/patterns/workflow';
-import { fingerprintOf } from '../../../runtime/fingerprint.ts';
-import type { CallEntry, Entry, Message, Note, Origin, RunData } from '../storage/format.ts';
-import type { RememberedEvents, SearchNote } from './format.ts';
-import type { Scan } from './scan.ts';
+import { fingerprintOf } from '../../../../runtime/fingerprint.ts';
+import type { Scan } from '../../execution/events/scan.ts';
+import type { RememberedEvents, SearchNote } from '../format/events.ts';
+import type { CallEntry, Entry, Message, Note, Origin, RunData } from '../format/run.ts';
 import { Topic } from './topic.ts';
 
 /**

@@ -1,5 +1,5 @@
 /** Decides whether an event of a stream came before or after the start of a run. */
-import type { Origin } from '../storage/format.ts';
+import type { Origin } from '../format/run.ts';
 
 /**
  * Whether an event came after `origin`, the point from which a run sees events. It compares times, because positions

@@ -4,10 +4,10 @@
  * depend on the waits for other keys.
  */
 import type { WorkflowEventSource } from '@quorate/patterns/workflow';
-import type { RecordStore } from '../../../ports/record-store.ts';
-import { readEach } from '../../../runtime/async/read-each.ts';
-import { fingerprintOf } from '../../../runtime/fingerprint.ts';
-import type { RunStore } from '../storage/run-store.ts';
+import type { RecordStore } from '../../../../ports/record-store.ts';
+import { readEach } from '../../../../runtime/async/read-each.ts';
+import { fingerprintOf } from '../../../../runtime/fingerprint.ts';
+import type { RunStore } from '../run-store.ts';
 
 const PAGE_MAX = 500;
 /**

@@ -1,4 +1,4 @@
-import type { SearchNote } from './format.ts';
+import type { SearchNote } from '../format/events.ts';
 
 /**
  * The state that a run's `waitFor` calls share if they have the same name, stream and key. Each stream and key also has

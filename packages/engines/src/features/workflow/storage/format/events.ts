@@ -4,7 +4,7 @@
 export interface EventNotice {
   readonly kind: 'events';
   readonly id: string;
-  /** The id under which the `waitFor` call is registered in events/registry.ts. */
+  /** The id under which the `waitFor` call is registered in ../events/registry.ts. */
   readonly wait: string;
   readonly positions: readonly number[];
   readonly atMs: number;
@@ -37,7 +37,7 @@ export interface SearchNote {
 export interface RememberedEvents {
   /**
    * One item for each combination of call name, stream and key, and one for each stream and key. `digest` identifies
-   * the combination. The other elements are the fields of `Topic` in events/topic.ts, except that `taken` lists only
+   * the combination. The other elements are the fields of `Topic` in ../events/topic.ts, except that `taken` lists only
    * positions above `floor`.
    */
   readonly topics: readonly (readonly [

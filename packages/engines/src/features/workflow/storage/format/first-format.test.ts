@@ -1,9 +1,9 @@
 /** Runs that were stored in the first format, and interrupted after any entry, finish as they did then. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { DAY, simulated } from '../workflow.fixture.ts';
+import type { WorkflowHistory } from '../../api/replay.ts';
+import { DAY, simulated } from '../../workflow.fixture.ts';
 import { defineRecorded } from './recorded.fixture.ts';
-import type { WorkflowHistory } from './replay.ts';
 import { store } from './stored-runs.fixture.ts';
 
 const histories: WorkflowHistory[] = JSON.parse(

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import type { WorkflowScope } from '../scope.ts';
-import { type Setting, simulated } from '../workflow.fixture.ts';
+import type { WorkflowHistory } from '../../api/replay.ts';
+import type { WorkflowScope } from '../../definition/scope.ts';
+import { type Setting, simulated } from '../../workflow.fixture.ts';
 import { defineRecorded } from './recorded.fixture.ts';
-import type { WorkflowHistory } from './replay.ts';
 import { store } from './stored-runs.fixture.ts';
 
 test.each([2, 3])('runs that were stored in format %i replay to the same end', (format) =>

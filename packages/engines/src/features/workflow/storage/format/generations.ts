@@ -4,10 +4,10 @@
  * docs/internals/workflows.md#restarts-and-redrives.
  */
 
-import { fingerprintOf } from '../../../runtime/fingerprint.ts';
-import { contentFingerprint, FINGERPRINT_LENGTH } from '../../../runtime/identity.ts';
-import type { Values } from '../../../runtime/values/values.ts';
-import { type Message, messageKey, type Restart, type RunData, type Signal } from './format.ts';
+import { fingerprintOf } from '../../../../runtime/fingerprint.ts';
+import { contentFingerprint, FINGERPRINT_LENGTH } from '../../../../runtime/identity.ts';
+import type { Values } from '../../../../runtime/values/values.ts';
+import { type Message, messageKey, type Restart, type RunData, type Signal } from './run.ts';
 
 /** The most signals with a `dedupeKey` that a run remembers across restarts, to detect duplicates. */
 const KEYED_MAX = 1000;

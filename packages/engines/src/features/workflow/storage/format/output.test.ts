@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import type { Port } from '../storage/run-store.ts';
-import { simulated } from '../workflow.fixture.ts';
+import { simulated } from '../../workflow.fixture.ts';
+import type { Port } from '../run-store.ts';
 
 const records: unknown[] = JSON.parse(readFileSync(new URL('testdata/output.json', import.meta.url), 'utf8'));
 

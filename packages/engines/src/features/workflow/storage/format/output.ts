@@ -1,6 +1,6 @@
 /** How the output of a run is stored, and how a reader names its place in it. */
 import type { WorkflowCallId } from '@quorate/patterns/workflow';
-import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
+import { invalid, shown } from '../../../../runtime/errors/engine-error.ts';
 
 /** Identifies the attempt of a step that has emitted some output chunks. */
 export interface OutputSource {

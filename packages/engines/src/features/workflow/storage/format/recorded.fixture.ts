@@ -3,9 +3,9 @@
  * calls may change. For a new format, add a file with the `history()` of the same four runs.
  */
 import { SagaRefusal } from '@quorate/patterns/transactions';
-import type { Coordinator } from '../../../coordinator.ts';
-import type { WorkflowScope } from '../scope.ts';
-import type { Workflow } from '../workflow.ts';
+import type { Coordinator } from '../../../../coordinator.ts';
+import type { Workflow } from '../../api/workflow.ts';
+import type { WorkflowScope } from '../../definition/scope.ts';
 
 /** @param onEnd Called with what the function returns or throws. */
 export function defineRecorded(

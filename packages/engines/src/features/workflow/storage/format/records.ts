@@ -1,8 +1,8 @@
 /** Converts entries and messages to the JSON that is stored, and back. Only the application's data is encoded. */
 
-import { afterMicrotasks } from '../../../runtime/process/microtasks.ts';
-import { type Reading, readableError, type Values } from '../../../runtime/values/values.ts';
-import type { Entry, Message, Note, Outcome } from './format.ts';
+import { afterMicrotasks } from '../../../../runtime/process/microtasks.ts';
+import { type Reading, readableError, type Values } from '../../../../runtime/values/values.ts';
+import type { Entry, Message, Note, Outcome } from './run.ts';
 
 /**
  * The limit on the total length, in characters, of the entries or messages that are combined in one record. In bytes,

@@ -15,21 +15,21 @@ import type {
   WorkflowOutcome,
 } from '@quorate/patterns/workflow';
 import { workflowCallKey } from '@quorate/patterns/workflow';
-import type { NewQueueJob, StoredQueueJob } from '../../../ports/queue-store.ts';
-import type { Context } from '../../../runtime/context.ts';
-import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
-import { fingerprintOf } from '../../../runtime/fingerprint.ts';
-import type { Caller, OnBehalf } from '../../../runtime/handlers/caller.ts';
-import { randomId } from '../../../runtime/random-id.ts';
-import { asciiJson } from '../../../runtime/values/ascii-json.ts';
-import { storedCopy } from '../../../runtime/values/format.ts';
-import { checkSize } from '../../../runtime/values/size.ts';
-import { type Reading, readableError, type Values } from '../../../runtime/values/values.ts';
-import { storedIdOf } from '../../queue-jobs/job-ids.ts';
-import { type JobOptionsFor, jobOptionsFor } from '../../queue-jobs/job-options.ts';
-import { VALUE_MAX_BYTES as JOB_MAX_BYTES, newJob } from '../../queue-jobs/new-jobs.ts';
-import type { EventNotice, RememberedEvents, SearchNote } from '../events/format.ts';
-import { checkTags, termsOf } from '../finding/terms.ts';
+import type { NewQueueJob, StoredQueueJob } from '../../../../ports/queue-store.ts';
+import type { Context } from '../../../../runtime/context.ts';
+import type { ErrorDetails } from '../../../../runtime/errors/error-details.ts';
+import { fingerprintOf } from '../../../../runtime/fingerprint.ts';
+import type { Caller, OnBehalf } from '../../../../runtime/handlers/caller.ts';
+import { randomId } from '../../../../runtime/random-id.ts';
+import { asciiJson } from '../../../../runtime/values/ascii-json.ts';
+import { storedCopy } from '../../../../runtime/values/format.ts';
+import { checkSize } from '../../../../runtime/values/size.ts';
+import { type Reading, readableError, type Values } from '../../../../runtime/values/values.ts';
+import { storedIdOf } from '../../../queue-jobs/job-ids.ts';
+import { type JobOptionsFor, jobOptionsFor } from '../../../queue-jobs/job-options.ts';
+import { VALUE_MAX_BYTES as JOB_MAX_BYTES, newJob } from '../../../queue-jobs/new-jobs.ts';
+import type { EventNotice, RememberedEvents, SearchNote } from './events.ts';
+import { checkTags, termsOf } from './terms.ts';
 
 /** The storage format version of new runs. A worker does not execute a run whose format version is higher. */
 export const FORMAT = 3;

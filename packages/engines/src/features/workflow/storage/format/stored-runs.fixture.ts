@@ -1,9 +1,9 @@
 /** Stores runs as an earlier release has left them. */
-import { newJob } from '../../queue-jobs/new-jobs.ts';
-import { cancelMessage, type Entry, jobIdOf, type Message, queueOf, resultMessage } from '../storage/format.ts';
-import type { Port } from '../storage/run-store.ts';
-import type { Setting } from '../workflow.fixture.ts';
-import type { WorkflowHistory } from './replay.ts';
+import { newJob } from '../../../queue-jobs/new-jobs.ts';
+import type { WorkflowHistory } from '../../api/replay.ts';
+import type { Setting } from '../../workflow.fixture.ts';
+import type { Port } from '../run-store.ts';
+import { cancelMessage, type Entry, jobIdOf, type Message, queueOf, resultMessage } from './run.ts';
 
 /** Returns the messages that the run had been sent. */
 function inboxOf(id: string, journal: readonly Entry[]): Message[] {

@@ -1,7 +1,7 @@
 /** The terms under which the index lists a run. See docs/internals/workflows.md#finding-runs. */
-import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
-import { fingerprintOf } from '../../../runtime/fingerprint.ts';
-import { checkName } from '../../../runtime/validation/arguments.ts';
+import { invalid, shown } from '../../../../runtime/errors/engine-error.ts';
+import { fingerprintOf } from '../../../../runtime/fingerprint.ts';
+import { checkName } from '../../../../runtime/validation/arguments.ts';
 
 export const TAGS_MAX = 16;
 /** The most characters of an escaped key, tag or id that a term contains. */

@@ -1,7 +1,7 @@
 /** Finds the signals that a run was sent and has not received. */
-import type { Context } from '../../../runtime/context.ts';
-import { shown } from '../../../runtime/errors/engine-error.ts';
-import { type Entry, type Message, messageKey } from './format.ts';
+import type { Context } from '../../../../runtime/context.ts';
+import { shown } from '../../../../runtime/errors/engine-error.ts';
+import { type Entry, type Message, messageKey } from './run.ts';
 
 const NAMES_SHOWN = 5;
 
