@@ -178,6 +178,7 @@ export type {
   WorkflowStartOptions,
   WorkflowWorkOptions,
 } from './features/workflow/definition/options.ts';
+export type { WorkflowRunState } from './features/workflow/definition/run-state.ts';
 export type {
   WorkflowChunkInput,
   WorkflowChunkValue,
@@ -218,12 +219,7 @@ export type {
 } from './features/workflow/queries/filter.ts';
 export type { WorkflowChunk, WorkflowOutputOptions } from './features/workflow/queries/output-reader.ts';
 export type { WorkflowRunCounts } from './features/workflow/queries/queries.ts';
-export type {
-  WorkflowRunInfo,
-  WorkflowRunState,
-  WorkflowRunSummary,
-  WorkflowStepInfo,
-} from './features/workflow/queries/run-info.ts';
+export type { WorkflowRunInfo, WorkflowRunSummary, WorkflowStepInfo } from './features/workflow/queries/run-info.ts';
 export { type GracefulShutdownOptions, gracefulShutdown } from './integrations/http/graceful-shutdown.ts';
 export { requestTransaction } from './integrations/http/idempotency/exchange.ts';
 export { type ClearIdempotencyKeyOptions, clearIdempotencyKey } from './integrations/http/idempotency/keys.ts';

@@ -26,7 +26,7 @@ export { deleteSeenEvents } from './features/stream/storage/removal.ts';
 export { SeenRuns } from './features/workflow/api/seen-runs.ts';
 export { type OperatorSignal, signalAsOperator } from './features/workflow/control/operator-signals.ts';
 export { isContract } from './features/workflow/definition/contract.ts';
-export { JOB_STATES } from './features/workflow/queries/run-info.ts';
+export { JOB_STATES } from './features/workflow/storage/format/outcome.ts';
 export {
   jobIdOf as jobIdOfRun,
   queueOf as queueOfWorkflow,

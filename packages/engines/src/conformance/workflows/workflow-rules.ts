@@ -1,8 +1,8 @@
 /** Cases for what a workflow function sees: order, cancellation, races, defects, attempts and steps. */
 
 import type { WorkflowRuns } from '../../features/workflow/api/runs.ts';
+import type { WorkflowRunState } from '../../features/workflow/definition/run-state.ts';
 import type { WorkflowAttempt, WorkflowScope } from '../../features/workflow/definition/scope.ts';
-import type { WorkflowRunState } from '../../features/workflow/queries/run-info.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { expectEqual, expectThat } from '../expect.ts';

@@ -9,7 +9,8 @@ import { keyHolders } from '../queue/management/keyed-jobs.ts';
 import { ACTIONS_PREFIX } from '../queue/producer/stored-actions.ts';
 import { queueStoreOf } from '../queue-jobs/store.ts';
 import { errorGroupOf, rootCauseOf } from '../stats/error-groups.ts';
-import { QUEUE_PREFIX, stuckOf } from '../workflow/storage/format/run.ts';
+import { stuckOf } from '../workflow/storage/format/outcome.ts';
+import { QUEUE_PREFIX } from '../workflow/storage/format/run.ts';
 import { activeNames, discardedFailures, largerOf, retries } from './attempts.ts';
 import {
   CHECKS_AT_ONCE,

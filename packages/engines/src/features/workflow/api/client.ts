@@ -6,11 +6,11 @@ import {
   type TriggerOptions,
 } from '../../queue/producer/triggers.ts';
 import type { StreamConsumer } from '../../stream/consuming/stream-consumer.ts';
-import { ANY_VERSION } from '../control/any-version.ts';
 import type { WorkflowTriggerAction } from '../control/triggers/run-actions.ts';
 import { type CheckedSchemas, checkSchemas, type WorkflowSchemas } from '../definition/contract.ts';
 import type { WorkflowClientOptions, WorkflowStartOptions } from '../definition/options.ts';
 import type { WorkflowSignals } from '../definition/schemas.ts';
+import { ANY_VERSION } from '../storage/format/run.ts';
 import { WorkflowRuns } from './runs.ts';
 import { Workflow } from './workflow.ts';
 

@@ -11,7 +11,6 @@ import type { QueueListOptions, QueueResultOptions } from '../../queue/options.t
 import { Schedules } from '../../schedule/schedules.ts';
 import { partOf, statsOf } from '../../stats/stats.ts';
 import type { Stats, WorkflowStatsOptions } from '../../stats/types.ts';
-import { startAnyVersion } from '../control/any-version.ts';
 import { cancelRuns, redriveRuns, type WorkflowRedriveAllOptions } from '../control/bulk.ts';
 import { BulkRunStore } from '../control/bulk-store.ts';
 import { scheduleTargetOf } from '../control/companions.ts';
@@ -29,6 +28,7 @@ import type {
   WorkflowRequestOptions,
   WorkflowSignalOptions,
 } from '../definition/options.ts';
+import type { WorkflowRunState } from '../definition/run-state.ts';
 import type {
   WorkflowChunkValue,
   WorkflowReplyValue,
@@ -52,15 +52,14 @@ import { readOutput, type WorkflowChunk, type WorkflowOutputOptions } from '../q
 import { countRuns, findPage, type WorkflowRunCounts } from '../queries/queries.ts';
 import {
   abridged,
-  JOB_STATES,
   summaryOf,
   timelineOf,
   unreadOf,
   type WorkflowRunInfo,
-  type WorkflowRunState,
   type WorkflowRunSummary,
 } from '../queries/run-info.ts';
-import { committedRun, startCommitted } from '../storage/committed-starts.ts';
+import { committedRun, startAnyVersion, startCommitted } from '../storage/committed-starts.ts';
+import { JOB_STATES } from '../storage/format/outcome.ts';
 import { cancelMessage, jobIdOf } from '../storage/format/run.ts';
 import { checkTags } from '../storage/format/terms.ts';
 import type { PostResult } from '../storage/inbox-writer.ts';

@@ -14,12 +14,13 @@ import type { QueueWorker } from '../../queue/worker/worker.ts';
 import { validated, validateSynchronously } from '../../queue-jobs/schema.ts';
 import { declareShards } from '../../queue-jobs/store.ts';
 import type { StreamConsumer } from '../../stream/consuming/stream-consumer.ts';
-import { ANY_VERSION, newestVersion } from '../control/any-version.ts';
+import { newestVersion } from '../control/any-version.ts';
 import { deadlineOf } from '../control/deadline.ts';
 import { SignalSender } from '../control/signal-sender.ts';
 import type { WorkflowTriggerAction } from '../control/triggers/run-actions.ts';
 import { RunTrigger } from '../control/triggers/trigger.ts';
 import type { CheckedSchemas } from '../definition/contract.ts';
+import type { RunLimits } from '../definition/options.ts';
 import {
   type Definition,
   definitionOf,
@@ -32,7 +33,7 @@ import type { WorkflowFunction } from '../definition/scope.ts';
 import { checkPromise } from '../execution/promises/call-promises.ts';
 import { startWorker } from '../execution/worker.ts';
 import { committedRun, startBehindSql } from '../storage/committed-starts.ts';
-import { type Origin, type RunLimits, runJob, storable, storableInput, storedLimits } from '../storage/format/run.ts';
+import { ANY_VERSION, type Origin, runJob, storable, storableInput, storedLimits } from '../storage/format/run.ts';
 import { snapshotOf } from '../storage/snapshot.ts';
 import { historyOf, mismatchOf, type WorkflowHistory, type WorkflowReplayReport } from './replay.ts';
 import { WorkflowRuns } from './runs.ts';

@@ -1,36 +1,17 @@
 /** Chooses the version of a run that was started by a process without the workflow's code. */
+
 import { reasonOf } from '@quorate/patterns/base';
 import type { QueueOutcome } from '../../../ports/queue-store.ts';
 import { isCallbackFailure } from '../../../runtime/errors/classify.ts';
 import { checkSize } from '../../../runtime/values/size.ts';
 import { VALUE_MAX_BYTES } from '../../queue-jobs/new-jobs.ts';
-import type { Definition, WorkflowStartOptions } from '../definition/options.ts';
+import type { Definition } from '../definition/options.ts';
 import { MissingVersions } from '../queries/missing-versions.ts';
-import { type Requested, type RunData, runJob, storedLimits } from '../storage/format/run.ts';
+import { ANY_VERSION, type RunData, storedLimits } from '../storage/format/run.ts';
 import { type RunCode, replacementOf } from '../storage/next-run.ts';
-import type { RunStore } from '../storage/run-store.ts';
-
-/**
- * The placeholder version of a run that was started by a process without the workflow's code. Any worker may claim such
- * a run, and then gives it a real version.
- */
-export const ANY_VERSION = 0;
 
 const CODEC_RETRY_MS = 5000;
 const TOTAL_MAX = 2 ** 30;
-
-/**
- * Starts a run without the workflow's code, unless a run with this id exists. The input is validated and encoded later,
- * by a worker.
- */
-export async function startAnyVersion(
-  store: RunStore,
-  id: string,
-  input: unknown,
-  options: WorkflowStartOptions & Requested = {},
-): Promise<void> {
-  await store.starts.add([runJob(store.context, store.workflow, { id, version: ANY_VERSION, input }, options)]);
-}
 
 /**
  * Returns the newest version of a workflow. The candidates are this process's own `version` and the versions of the

@@ -11,7 +11,8 @@ import type { Companion } from '../../queue-jobs/companion-queues.ts';
 import { historyIn } from '../../queue-jobs/new-jobs.ts';
 import { Meter } from '../../stats/meter.ts';
 import { deadlineQueueOf, type Timer } from '../storage/deadline-jobs.ts';
-import { cancelMessage, isMissedDeadline, outcomeOf, type RunData } from '../storage/format/run.ts';
+import { isMissedDeadline, outcomeOf } from '../storage/format/outcome.ts';
+import { cancelMessage, type RunData } from '../storage/format/run.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import { deadlineError, warnOfMissedDeadline } from './deadline.ts';
 

@@ -8,7 +8,8 @@ import type { StoredWork } from '../../../runtime/handlers/work-hooks.ts';
 import { checkAbove, clampDuration } from '../../../runtime/validation/arguments.ts';
 import { dueOf } from '../../queue-jobs/new-jobs.ts';
 import type { WorkflowStartOptions } from '../definition/options.ts';
-import { abortError, DEADLINE_MISSED, type RunData } from '../storage/format/run.ts';
+import { DEADLINE_MISSED } from '../storage/format/outcome.ts';
+import { abortError, type RunData } from '../storage/format/run.ts';
 
 /** Computes a run's deadline. `deadlineMs` counts from when the run is due, after any `delayMs` or `runAt`. */
 export function deadlineOf(

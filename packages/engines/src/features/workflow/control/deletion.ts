@@ -2,9 +2,9 @@
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { groupsOf, runIdOf } from '../queries/queries.ts';
-import { stateOf } from '../queries/run-info.ts';
 import { listStartsOf } from '../storage/format/generations.ts';
-import { isFinished, QUEUE_PREFIX } from '../storage/format/run.ts';
+import { isFinished, stateOf } from '../storage/format/outcome.ts';
+import { QUEUE_PREFIX } from '../storage/format/run.ts';
 import { parentTerm } from '../storage/format/terms.ts';
 import { unmarkRun } from '../storage/held-runs.ts';
 import { Replies } from '../storage/replies.ts';

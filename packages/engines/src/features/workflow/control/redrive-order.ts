@@ -3,7 +3,7 @@ import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { EngineError, shown } from '../../../runtime/errors/engine-error.ts';
 import { type RunQuery, timeDigits } from '../queries/filter.ts';
 import { jobsOf, runIdOf } from '../queries/queries.ts';
-import { stateOf } from '../queries/run-info.ts';
+import { stateOf } from '../storage/format/outcome.ts';
 import { fieldsIn } from '../storage/format/run.ts';
 import { keyTerm } from '../storage/format/terms.ts';
 import type { RunStore } from '../storage/run-store.ts';

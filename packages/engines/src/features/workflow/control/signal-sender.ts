@@ -12,13 +12,12 @@ import { schemaOf } from '../definition/schemas.ts';
 import { committedRun } from '../storage/committed-starts.ts';
 import { checkRepeatedSignal } from '../storage/first-signals.ts';
 import { isKeyed, withFingerprint } from '../storage/format/generations.ts';
-import { jobIdOf, type Signal, storable, storableInput, storedLimits } from '../storage/format/run.ts';
+import { ANY_VERSION, jobIdOf, type Signal, storable, storableInput, storedLimits } from '../storage/format/run.ts';
 import { checkTags } from '../storage/format/terms.ts';
 import type { PostResult } from '../storage/inbox-writer.ts';
 import type { RelayedSignal, RunStore } from '../storage/run-store.ts';
 import { committedTwinsOf, signalRefusal } from '../storage/signal-relay.ts';
 import { signalOrStart } from '../storage/start-with.ts';
-import { ANY_VERSION } from './any-version.ts';
 
 /**
  * The key of an internal option that the signals of operators use. The option sets the signal's id, and names the only

@@ -3,20 +3,11 @@
 import { workflowCallKey, workflowTraitsOf } from '@quorate/patterns/workflow';
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { NO_CALLER } from '../../../runtime/handlers/caller.ts';
-import { stateOf } from '../queries/run-info.ts';
 import { EventMarks } from '../storage/events/marks.ts';
 import { unregister } from '../storage/events/registry.ts';
 import { listStartsOf } from '../storage/format/generations.ts';
-import {
-  type ChildRun,
-  childKey,
-  isFinished,
-  isNote,
-  jobIdOf,
-  keyOf,
-  type RunData,
-  runJob,
-} from '../storage/format/run.ts';
+import { isFinished, stateOf } from '../storage/format/outcome.ts';
+import { type ChildRun, childKey, isNote, jobIdOf, keyOf, type RunData, runJob } from '../storage/format/run.ts';
 import { UnreadSignals } from '../storage/format/unread-signals.ts';
 import { type RunStore, RunStores } from '../storage/run-store.ts';
 

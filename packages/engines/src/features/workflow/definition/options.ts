@@ -4,15 +4,23 @@ import { VERSION_MAX } from '../../../ports/queue-store.ts';
 import type { Context } from '../../../runtime/context.ts';
 import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import type { WhenUsedOptions } from '../../../runtime/identity.ts';
-import { checkAbove, checkFunction, checkInteger, type Names } from '../../../runtime/validation/arguments.ts';
+import {
+  checkAbove,
+  checkFrom,
+  checkFunction,
+  checkInteger,
+  checkName,
+  type Names,
+} from '../../../runtime/validation/arguments.ts';
 import type { QueueResultOptions, QueueWorkOptions } from '../../queue/options.ts';
 import type { JobOptionsFor } from '../../queue-jobs/job-options.ts';
 import type { QueueSchema } from '../../queue-jobs/schema.ts';
-import type { WorkflowRunState } from '../queries/run-info.ts';
-import { DEFAULT_LIMITS } from '../storage/format/run.ts';
+import { checkLimit } from '../../rate-limit/rate-limiter.ts';
+import { checkSize } from '../../semaphore/semaphore.ts';
 import { type CheckedSchemas, checkSchemas, checkWorkflowName, type WorkflowSchemas } from './contract.ts';
+import type { WorkflowRunState } from './run-state.ts';
 import type { WorkflowSignals } from './schemas.ts';
-import type { WorkflowAttemptOptions, WorkflowFunction } from './scope.ts';
+import type { WorkflowAttemptOptions, WorkflowFunction, WorkflowLimitOptions } from './scope.ts';
 
 /** Options of `shared.workflow()`. */
 export interface WorkflowOptions<Tx = never, S = WorkflowSignals, In = unknown, I = In> extends WorkflowAttemptOptions {
@@ -153,6 +161,14 @@ export const SIGNAL_OPTIONS: Names<Omit<WorkflowSignalOptions, 'tx'>> = {
 
 export const ATTEMPT_OPTIONS: Names<WorkflowAttemptOptions> = { attemptsMax: true, retryDelayMs: true, runMaxMs: true };
 
+export interface RunLimits {
+  readonly entriesMax: number;
+  readonly sizeMaxBytes: number;
+}
+
+/** A run with these limits is stored without any, so a change here would also change the limits of stored runs. */
+export const DEFAULT_LIMITS: RunLimits = { entriesMax: 25_000, sizeMaxBytes: 32 * 2 ** 20 };
+
 const OUTPUT_MAX_BYTES = 16 * 2 ** 20;
 
 /** The validated arguments of `shared.workflow()`. */
@@ -209,4 +225,23 @@ export function checkAttempts(options: WorkflowAttemptOptions): WorkflowAttemptO
   if (retryDelayMs !== undefined) checkFunction('retryDelayMs', retryDelayMs);
   if (runMaxMs !== undefined) checkAbove('runMaxMs', runMaxMs, 0);
   return { attemptsMax, retryDelayMs, runMaxMs };
+}
+
+export const LIMIT_OPTIONS = { rateLimit: true, amount: true, concurrencyKey: true, concurrentMax: true } as const;
+
+/** Validates the limit options of a step, and applies their defaults. Returns undefined if the step has no limits. */
+export function checkLimits(options: WorkflowLimitOptions): WorkflowLimitOptions | undefined {
+  const { amount, concurrencyKey, concurrentMax } = options;
+  if (options.rateLimit !== undefined) checkLimit(options.rateLimit, 'rateLimit');
+  else if (amount !== undefined) throw invalid('amount is the cost of a step in its rateLimit: set that too');
+  const rateLimit = amount !== undefined && checkFrom('amount', amount, 0) === 0 ? undefined : options.rateLimit;
+  if (rateLimit === undefined && concurrencyKey === undefined && concurrentMax === undefined) return undefined;
+  if (concurrencyKey !== undefined) checkName(concurrencyKey, 'concurrencyKey');
+  if (concurrentMax !== undefined) checkSize('concurrentMax', concurrentMax);
+  return {
+    rateLimit,
+    amount,
+    concurrencyKey,
+    concurrentMax: concurrentMax ?? (concurrencyKey === undefined ? undefined : 1),
+  };
 }

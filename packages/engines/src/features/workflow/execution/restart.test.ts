@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest';
+import { DEFAULT_LIMITS } from '../definition/options.ts';
 import type { WorkflowScope } from '../definition/scope.ts';
-import { DEFAULT_LIMITS, jobIdOf, queueOf } from '../storage/format/run.ts';
+import { jobIdOf, queueOf } from '../storage/format/run.ts';
 import { InboxWriter } from '../storage/inbox-writer.ts';
 import { simulated } from '../workflow.fixture.ts';
 

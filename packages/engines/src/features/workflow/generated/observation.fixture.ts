@@ -1,5 +1,5 @@
 /** What is seen of a program on the engine. Times are milliseconds since the start of the simulation. */
-import type { WorkflowRunState } from '../queries/run-info.ts';
+import type { WorkflowRunState } from '../definition/run-state.ts';
 import type { Input, Step } from './program.fixture.ts';
 
 export type Outcome = { readonly value: unknown } | { readonly error: string };

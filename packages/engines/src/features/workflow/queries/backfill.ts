@@ -8,12 +8,12 @@ import { readRecords } from '../../../runtime/async/read-records.ts';
 import type { Context } from '../../../runtime/context.ts';
 import { fingerprintOf } from '../../../runtime/fingerprint.ts';
 import { withTimeouts } from '../../../runtime/intercept.ts';
+import { stateOf } from '../storage/format/outcome.ts';
 import type { RunData } from '../storage/format/run.ts';
 import { termsOf } from '../storage/format/terms.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import { phaseOf } from './filter.ts';
 import { withValues } from './large-jobs.ts';
-import { stateOf } from './run-info.ts';
 
 const PAGE = 1000;
 /**

@@ -6,8 +6,10 @@ import { checkName } from '../../../runtime/validation/arguments.ts';
 import type { PointInTime } from '../../../runtime/validation/times.ts';
 import { checkReverse, finishRangeOf, timeBoundOf } from '../../queue/management/finish-range.ts';
 import { checkErrorGroup } from '../../stats/error-groups.ts';
+import type { WorkflowRunState } from '../definition/run-state.ts';
+import { JOB_STATES } from '../storage/format/outcome.ts';
 import { keyTerm, tagTerm } from '../storage/format/terms.ts';
-import { JOB_STATES, type WorkflowRunState, type WorkflowRunSummary } from './run-info.ts';
+import type { WorkflowRunSummary } from './run-info.ts';
 
 /** Selects runs. A run must meet all conditions that are set. */
 export interface WorkflowRunFilter {

@@ -2,12 +2,13 @@
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import { countsUpTo, FINISHED_COUNT_MAX, type QueueJobCounts } from '../../queue-jobs/counts.ts';
+import type { WorkflowRunState } from '../definition/run-state.ts';
+import { JOB_STATES } from '../storage/format/outcome.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import { Backfills } from './backfill.ts';
 import { beyond, inState, isUnfiltered, phaseOf, RUN_STATES, type RunQuery, timeDigits } from './filter.ts';
 import { finishPositionOf } from './finished-jobs.ts';
 import { withValues } from './large-jobs.ts';
-import { JOB_STATES, type WorkflowRunState } from './run-info.ts';
 import { matches, search } from './search.ts';
 
 const CURSOR = /^(finished-)?(older|newer)-([\da-f]{38,120})$/;

@@ -7,50 +7,17 @@ import {
   workflowCallKey,
   workflowTraitsOf,
 } from '@quorate/patterns/workflow';
-import type { QueueJobState, StoredQueueJob } from '../../../ports/queue-store.ts';
+import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
 import { byteLength } from '../../../runtime/values/size.ts';
 import type { Values } from '../../../runtime/values/values.ts';
 import { historyIn } from '../../queue-jobs/new-jobs.ts';
+import type { WorkflowRunState } from '../definition/run-state.ts';
 import { isObsolete } from '../storage/format/generations.ts';
-import {
-  type Entry,
-  keyOf,
-  NO_PROGRESS,
-  outcomeOf,
-  type RunData,
-  type RunFailure,
-  runDataOf,
-  type Signal,
-  stuckOf,
-} from '../storage/format/run.ts';
+import { JOB_STATES, outcomeOf, stateOf, stuckOf } from '../storage/format/outcome.ts';
+import { type Entry, keyOf, NO_PROGRESS, type RunData, runDataOf, type Signal } from '../storage/format/run.ts';
 import { UnreadSignals } from '../storage/format/unread-signals.ts';
 import type { Snapshot } from '../storage/snapshot.ts';
-
-/**
- * The state of a run.
- *
- * - `queued`: it waits for a worker or for its key.
- * - `running`: a worker is executing it.
- * - `waiting`: it waits for a time, a signal, an event, a child or the limits of a step.
- * - `stuck`: it cannot continue until someone fixes the cause and redrives it.
- * - `completed`: its function has returned.
- * - `failed`, `cancelled`: its function has thrown, or it was cancelled. Its compensations have run.
- * - `terminated`: it was stopped without compensation.
- */
-export type WorkflowRunState =
-  'queued' | 'running' | 'waiting' | 'stuck' | 'completed' | 'failed' | 'cancelled' | 'terminated';
-
-export const JOB_STATES: Readonly<Record<WorkflowRunState, QueueJobState>> = {
-  queued: 'waiting',
-  running: 'running',
-  waiting: 'delayed',
-  stuck: 'dead',
-  completed: 'completed',
-  failed: 'cancelled',
-  cancelled: 'cancelled',
-  terminated: 'cancelled',
-};
 
 /** A run as {@link WorkflowRuns.list} returns it. */
 export interface WorkflowRunSummary<I = unknown, R = unknown> {
@@ -204,13 +171,6 @@ export function abridged<I, R>(
   };
   const isLarge = (exceeds(job.data) && exceeds(inputText())) || (job.state === 'completed' && exceeds(job.result));
   return isLarge ? { ...summary, input: undefined as I, result: undefined, isAbridged: true } : summary;
-}
-
-export function stateOf({ state, result }: Pick<StoredQueueJob, 'state' | 'result'>): WorkflowRunState {
-  if (state === 'cancelled') return (JSON.parse(result ?? '{}') as Partial<RunFailure>).state ?? 'terminated';
-  return (
-    { waiting: 'queued', delayed: 'waiting', running: 'running', dead: 'stuck', completed: 'completed' } as const
-  )[state];
 }
 
 type Step = { -readonly [Field in keyof WorkflowStepInfo]: WorkflowStepInfo[Field] };

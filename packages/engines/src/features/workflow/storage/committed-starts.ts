@@ -1,15 +1,18 @@
 /**
  * Creates the runs that were started from SQL. `quorate_start_run()` only adds a request to the workflow's signal
- * queue, which a worker handles later. So does a signal with `tx` and `startWith`. These functions handle a committed request immediately when its run is needed.
+ * queue, which a worker handles later. So does a signal with `tx` and `startWith`. These functions handle a committed
+ * request immediately when its run is needed.
  */
+
 import { IntakeAheadError } from '../../../ports/queue-intake.ts';
 import type { NewQueueJob, StoredQueueJob } from '../../../ports/queue-store.ts';
 import { readEach } from '../../../runtime/async/read-each.ts';
 import { pagesOf, UNFINISHED } from '../../queue/management/keyed-jobs.ts';
 import { isRefusal } from '../../queue/producer/stored-actions.ts';
 import { type QueueSchema, validated } from '../../queue-jobs/schema.ts';
-import { ANY_VERSION, startAnyVersion } from '../control/any-version.ts';
-import { isFinished, REQUESTED_AT, STORE_LIMITS } from './format/run.ts';
+import type { WorkflowStartOptions } from '../definition/options.ts';
+import { isFinished } from './format/outcome.ts';
+import { ANY_VERSION, REQUESTED_AT, type Requested, runJob, STORE_LIMITS } from './format/run.ts';
 import type { Start } from './run-starts.ts';
 import type { RelayedSignal, RunStore } from './run-store.ts';
 import { type RelayedStart, relay } from './signal-relay.ts';
@@ -20,6 +23,19 @@ import { type RelayedStart, relay } from './signal-relay.ts';
  * before the run existed can be ahead of the request.
  */
 const REQUESTS_MAX = 16;
+
+/**
+ * Starts a run without the workflow's code, unless a run with this id exists. The input is validated and encoded later,
+ * by a worker.
+ */
+export async function startAnyVersion(
+  store: RunStore,
+  id: string,
+  input: unknown,
+  options: WorkflowStartOptions & Requested = {},
+): Promise<void> {
+  await store.starts.add([runJob(store.context, store.workflow, { id, version: ANY_VERSION, input }, options)]);
+}
 
 /**
  * Returns the job that stores a run. If the run does not exist, but a call of the SQL function `quorate_start_run()`

@@ -7,8 +7,8 @@
  */
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { fingerprintOf } from '../../../runtime/fingerprint.ts';
-import { stateOf } from '../queries/run-info.ts';
 import { generationOf, nextEpochOf } from './format/generations.ts';
+import { stateOf } from './format/outcome.ts';
 import { fieldsIn, type RunData } from './format/run.ts';
 import type { RunStore } from './run-store.ts';
 

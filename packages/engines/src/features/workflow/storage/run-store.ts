@@ -22,24 +22,21 @@ import type { Reading } from '../../../runtime/values/values.ts';
 import { Announcements } from '../../queue/announcements.ts';
 import { isSeen, type Seen } from '../../queue/management/seen-jobs.ts';
 import { Queue } from '../../queue/queue.ts';
+import { DEFAULT_LIMITS, type RunLimits } from '../definition/options.ts';
 import { DeadlineTimers } from './deadline-jobs.ts';
 import { FirstSignals } from './first-signals.ts';
 import { isObsolete, listStartsOf } from './format/generations.ts';
+import { failureText, outcomeOf, type RunFailure } from './format/outcome.ts';
 import { itemsIn, itemText } from './format/records.ts';
 import {
   type Cancellation,
-  DEFAULT_LIMITS,
   type Entry,
-  failureText,
   fieldsIn,
   isNote,
   jobIdOf,
   type Message,
   type Note,
-  outcomeOf,
   queueOf,
-  type RunFailure,
-  type RunLimits,
   resultMessage,
   type Signal,
   signalQueueOf,

@@ -6,10 +6,11 @@
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { WhenUsedOptions } from '../../../runtime/identity.ts';
-import { stateOf } from '../queries/run-info.ts';
+import type { RunLimits } from '../definition/options.ts';
 import { checkRepeatedSignal } from './first-signals.ts';
 import { isKeyed, withFingerprint } from './format/generations.ts';
-import { isFinished, jobIdOf, type RunLimits, type Signal, STORE_LIMITS } from './format/run.ts';
+import { isFinished, stateOf } from './format/outcome.ts';
+import { jobIdOf, type Signal, STORE_LIMITS } from './format/run.ts';
 import type { Behind } from './inbox-writer.ts';
 import type { RelayedSignal, RunStore } from './run-store.ts';
 import { type StartingSignal, signalOrStart } from './start-with.ts';

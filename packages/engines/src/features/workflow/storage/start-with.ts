@@ -7,15 +7,15 @@ import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { CALLER } from '../../../runtime/handlers/caller.ts';
 import { randomId } from '../../../runtime/random-id.ts';
-import { ANY_VERSION } from '../control/any-version.ts';
-import { stateOf } from '../queries/run-info.ts';
+import type { RunLimits } from '../definition/options.ts';
 import { EventMarks } from './events/marks.ts';
 import { carriedDigests, isKeyed, isObsolete, listStartsOf, wasReceived } from './format/generations.ts';
+import { isFinished, stateOf } from './format/outcome.ts';
 import { itemsIn } from './format/records.ts';
 import {
+  ANY_VERSION,
   type Entry,
   fieldsIn,
-  isFinished,
   isNote,
   jobIdOf,
   type Message,
@@ -24,7 +24,6 @@ import {
   type Origin,
   REQUESTED_AT,
   type RunData,
-  type RunLimits,
   runJob,
   type Signal,
   STORE_LIMITS,

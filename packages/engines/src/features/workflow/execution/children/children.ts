@@ -9,6 +9,7 @@ import type { Context } from '../../../../runtime/context.ts';
 import { errorDetailsOf } from '../../../../runtime/errors/error-details.ts';
 import { CALLER, type Caller, NO_CALLER } from '../../../../runtime/handlers/caller.ts';
 import { deadlineOf } from '../../control/deadline.ts';
+import { outcomeOf } from '../../storage/format/outcome.ts';
 import {
   cancelMessage,
   childTokenOf,
@@ -17,7 +18,6 @@ import {
   keyOf,
   type Message,
   type Outcome,
-  outcomeOf,
   type Parent,
   type Proof,
   type RunData,

@@ -10,16 +10,8 @@ import type { NewQueueJob, QueueOutcome, StoredQueueJob } from '../../../../port
 import type { EngineError } from '../../../../runtime/errors/engine-error.ts';
 import { clampDuration } from '../../../../runtime/validation/arguments.ts';
 import { isCancelled, redriveChild } from '../../control/redrive.ts';
-import {
-  abortError,
-  cancelMessage,
-  failureText,
-  isFinished,
-  type Message,
-  type Proof,
-  type RunData,
-  type RunFailure,
-} from '../../storage/format/run.ts';
+import { failureText, isFinished, type RunFailure } from '../../storage/format/outcome.ts';
+import { abortError, cancelMessage, type Message, type Proof, type RunData } from '../../storage/format/run.ts';
 import { isLost, isProven, ParentChecks } from '../../storage/proofs.ts';
 import type { RunStore } from '../../storage/run-store.ts';
 import type { ClaimedRun, Journal } from '../journal/journal.ts';

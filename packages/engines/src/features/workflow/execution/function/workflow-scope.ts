@@ -10,9 +10,9 @@ import { checkFunction, checkKnown, checkName } from '../../../../runtime/valida
 import { checkDelay, checkTimeOrMs } from '../../../../runtime/validation/times.ts';
 import { type StreamReference, sourceOf } from '../../../queue/producer/triggers.ts';
 import { JOB_OPTIONS } from '../../../queue-jobs/job-options.ts';
-import { ANY_VERSION } from '../../control/any-version.ts';
 import { isContract } from '../../definition/contract.ts';
-import { ATTEMPT_OPTIONS, checkAttempts } from '../../definition/options.ts';
+import type { RunLimits } from '../../definition/options.ts';
+import { ATTEMPT_OPTIONS, checkAttempts, checkLimits, LIMIT_OPTIONS } from '../../definition/options.ts';
 import type {
   WorkflowAttemptOptions,
   WorkflowCallOptions,
@@ -23,10 +23,9 @@ import type {
   WorkflowScope,
   WorkflowWaitOptions,
 } from '../../definition/scope.ts';
-import { type Outcome, type RunLimits, storable, storableInput } from '../../storage/format/run.ts';
+import { ANY_VERSION, type Outcome, storable, storableInput } from '../../storage/format/run.ts';
 import type { EventQuery } from '../events/scan.ts';
 import { follow, isCancellable, raceOf } from '../promises/call-promises.ts';
-import { checkLimits, LIMIT_OPTIONS } from '../steps/step-gate.ts';
 
 const CALL_OPTIONS = { cleanup: true } as const;
 const RECEIVE_OPTIONS = { ...CALL_OPTIONS, timeoutMs: true } as const;

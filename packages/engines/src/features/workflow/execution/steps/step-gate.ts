@@ -6,14 +6,11 @@ import { after } from '@quorate/env/async';
 import { reasonOf } from '@quorate/patterns/base';
 import { type WorkflowCallId, type WorkflowReplay, workflowCallKey } from '@quorate/patterns/workflow';
 import { isCausedByClose, isOutage } from '../../../../runtime/errors/classify.ts';
-import { invalid } from '../../../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../../../runtime/errors/error-details.ts';
 import { fingerprintOf } from '../../../../runtime/fingerprint.ts';
 import { Operation } from '../../../../runtime/tracing/operation.ts';
-import { checkFrom, checkName } from '../../../../runtime/validation/arguments.ts';
 import type { LockHandle } from '../../../lock/lock-handle.ts';
-import { checkLimit } from '../../../rate-limit/rate-limiter.ts';
-import { checkSize, Semaphore } from '../../../semaphore/semaphore.ts';
+import { Semaphore } from '../../../semaphore/semaphore.ts';
 import type { WorkflowLimitOptions } from '../../definition/scope.ts';
 import type { Entry } from '../../storage/format/run.ts';
 import type { ClaimedRun } from '../journal/journal.ts';
@@ -41,25 +38,6 @@ const WATCH_MAX_MS = 1000;
 const LINGER_MS = 20;
 /** How long a step waits if its limits cannot be checked. */
 const UNCHECKED_DELAY_MS = 1000;
-
-export const LIMIT_OPTIONS = { rateLimit: true, amount: true, concurrencyKey: true, concurrentMax: true } as const;
-
-/** Validates the limit options of a step, and applies their defaults. Returns undefined if the step has no limits. */
-export function checkLimits(options: WorkflowLimitOptions): WorkflowLimitOptions | undefined {
-  const { amount, concurrencyKey, concurrentMax } = options;
-  if (options.rateLimit !== undefined) checkLimit(options.rateLimit, 'rateLimit');
-  else if (amount !== undefined) throw invalid('amount is the cost of a step in its rateLimit: set that too');
-  const rateLimit = amount !== undefined && checkFrom('amount', amount, 0) === 0 ? undefined : options.rateLimit;
-  if (rateLimit === undefined && concurrencyKey === undefined && concurrentMax === undefined) return undefined;
-  if (concurrencyKey !== undefined) checkName(concurrencyKey, 'concurrencyKey');
-  if (concurrentMax !== undefined) checkSize('concurrentMax', concurrentMax);
-  return {
-    rateLimit,
-    amount,
-    concurrencyKey,
-    concurrentMax: concurrentMax ?? (concurrencyKey === undefined ? undefined : 1),
-  };
-}
 
 /** What a gate needs of its run. */
 export interface GatedRun extends ClaimedRun {

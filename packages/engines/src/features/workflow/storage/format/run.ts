@@ -1,9 +1,6 @@
 /**
  * How a run is stored. It is a job of the queue `workflow/<name>`, whose payload is a {@link RunData}. Each record of
  * the job's journal is a JSON array of entries, and each record of its inbox a JSON array of messages.
- *
- * A completed job has the function's result. A cancelled job has a {@link RunFailure}, unless it was terminated. A dead
- * letter is a stuck run.
  */
 
 import type {
@@ -15,24 +12,30 @@ import type {
   WorkflowOutcome,
 } from '@quorate/patterns/workflow';
 import { workflowCallKey } from '@quorate/patterns/workflow';
-import type { NewQueueJob, StoredQueueJob } from '../../../../ports/queue-store.ts';
+import type { NewQueueJob } from '../../../../ports/queue-store.ts';
 import type { Context } from '../../../../runtime/context.ts';
 import type { ErrorDetails } from '../../../../runtime/errors/error-details.ts';
 import { fingerprintOf } from '../../../../runtime/fingerprint.ts';
 import type { Caller, OnBehalf } from '../../../../runtime/handlers/caller.ts';
 import { randomId } from '../../../../runtime/random-id.ts';
-import { asciiJson } from '../../../../runtime/values/ascii-json.ts';
 import { storedCopy } from '../../../../runtime/values/format.ts';
 import { checkSize } from '../../../../runtime/values/size.ts';
-import { type Reading, readableError, type Values } from '../../../../runtime/values/values.ts';
+import type { Reading, Values } from '../../../../runtime/values/values.ts';
 import { storedIdOf } from '../../../queue-jobs/job-ids.ts';
 import { type JobOptionsFor, jobOptionsFor } from '../../../queue-jobs/job-options.ts';
 import { VALUE_MAX_BYTES as JOB_MAX_BYTES, newJob } from '../../../queue-jobs/new-jobs.ts';
+import { DEFAULT_LIMITS, type RunLimits } from '../../definition/options.ts';
 import type { EventNotice, RememberedEvents, SearchNote } from './events.ts';
 import { checkTags, termsOf } from './terms.ts';
 
 /** The storage format version of new runs. A worker does not execute a run whose format version is higher. */
 export const FORMAT = 3;
+
+/**
+ * The placeholder version of a run that was started by a process without the workflow's code. Any worker may claim such
+ * a run, and then gives it a real version.
+ */
+export const ANY_VERSION = 0;
 
 /** The queue in which steps wait for their limits. */
 export const TICKET_QUEUE = 'quorate/tickets/steps';
@@ -125,13 +128,6 @@ export const isNote = (item: Entry | Note | Message): item is Note =>
  */
 export const messageKey = (message: Message): string =>
   message.kind === 'signal' ? `${message.name.length} ${message.name} ${message.id}` : message.id;
-
-export interface RunLimits {
-  readonly entriesMax: number;
-  readonly sizeMaxBytes: number;
-}
-
-export const DEFAULT_LIMITS: RunLimits = { entriesMax: 25_000, sizeMaxBytes: 32 * 2 ** 20 };
 
 /**
  * The limits for a signal that must not be refused, because its sender has already been told that it is stored. They
@@ -292,18 +288,6 @@ export interface RunData {
   readonly redrive?: Redrive | undefined;
 }
 
-export interface RunFailure {
-  readonly state: 'failed' | 'cancelled';
-  readonly error: ErrorDetails;
-  /** Set if the run's deadline has cancelled it. Unlike `error`, it can be read without the application's codec. */
-  readonly hasMissedDeadline?: true | undefined;
-  /**
-   * The `proof` of the cancellation message, if the run was cancelled before any worker had claimed it. The message
-   * that reports the run's end to its parent carries the same proof.
-   */
-  readonly proof?: Proof | undefined;
-}
-
 /**
  * The JSON text that means "no progress". A run that replaces another run stores it to clear the old run's progress,
  * because a store can overwrite a job's progress but cannot remove it.
@@ -393,26 +377,6 @@ export const fieldsIn = (payload: string = '{}'): Partial<Omit<RunData, 'input'>
 export const runDataOf = (values: Values, job: { readonly data: string }, reading: Reading): Partial<RunData> =>
   values.unpack(JSON.parse(job.data) ?? {}, ['input'], reading);
 
-/** Serialises the failure of a failed or cancelled run. The text is stored as the result of the run's job. */
-export function failureText(values: Values, failure: RunFailure): string {
-  const hasMissedDeadline = (failure.state === 'cancelled' && isMissedDeadline(failure.error)) || undefined;
-  return JSON.stringify(values.pack({ ...failure, hasMissedDeadline }, ['error']));
-}
-
-/** The `reason` of the error with which a deadline cancels a run. Such a run is reported as a failure. */
-export const DEADLINE_MISSED = 'deadline-missed';
-export const isMissedDeadline = (error: ErrorDetails): boolean => error.fields?.['reason'] === DEADLINE_MISSED;
-
-/**
- * Serialises the reason why a run is stuck. The text is stored as the error of the run's job. It is ASCII, so that a
- * database accepts it whatever its encoding.
- */
-export const stuckText = (why: string, error: ErrorDetails | undefined): string => asciiJson({ stuck: why, error });
-
-/** The inverse of `stuckText`. It also accepts a plain reason, which the queue itself and earlier releases store. */
-export const stuckOf = (text: string | undefined): { stuck: string | undefined; error?: ErrorDetails } =>
-  text?.startsWith('{"stuck":') ? JSON.parse(text) : { stuck: text };
-
 export const abortError = (code: 'cancelled' | 'terminated', workflow: string, id: string): ErrorDetails => ({
   name: 'AbortError',
   code,
@@ -438,20 +402,3 @@ export const resultMessage = (
   atMs,
   ...(epoch && { epoch }),
 });
-
-export const isFinished = ({ state }: Pick<StoredQueueJob, 'state'>): boolean =>
-  state === 'completed' || state === 'cancelled';
-
-/** Returns how a run has ended, or undefined if it has not. */
-export function outcomeOf(
-  values: Values,
-  workflow: string,
-  id: string,
-  { state, result }: StoredQueueJob,
-  reading: Reading = 'inspect',
-): Outcome | undefined {
-  if (state === 'completed') return { kind: 'done', value: values[reading](result) };
-  if (state !== 'cancelled') return undefined;
-  const { error } = values.unpack<Partial<RunFailure>>(JSON.parse(result ?? '{}'), ['error'], reading);
-  return { kind: 'failed', error: error === undefined ? abortError('terminated', workflow, id) : readableError(error) };
-}
