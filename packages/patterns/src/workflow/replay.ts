@@ -320,8 +320,8 @@ export class WorkflowReplay<E = unknown> {
     );
     if (typeof doubt === 'string') return this.#stop({ why: doubt });
     if (doubt !== undefined) return [{ kind: 'record', entry: { ...doubt, atMs: nowMs } }];
-    const turn = this.#reportedDefect(nowMs) ?? this.#closing(nowMs);
-    if (turn !== undefined) return [{ kind: 'record', entry: turn }];
+    const transition = this.#reportedDefect(nowMs) ?? this.#closing(nowMs);
+    if (transition !== undefined) return [{ kind: 'record', entry: transition }];
     // A wait that was meant to clean up, but has lost a race, must not keep the run open.
     if (this.#ending.closed !== undefined && calls.areIdle) this.#ending.cancelAll(true);
     // The function reacts to these before any event, so that no signal goes to a receive that it is about to give up.

@@ -107,9 +107,9 @@ function compareResults(recorded: Outcome, replayed: Outcome): string | undefine
  * messages may be reworded. A cancelled run is not compared, because its function may end in any way.
  */
 function compareFailures(entries: readonly Entry[], replayed: Outcome | undefined): string | undefined {
-  const turn = entries.find(({ kind }) => kind === 'cancelling' || kind === 'cancelled' || kind === 'aborted');
-  if (turn?.kind !== 'aborted' || replayed?.kind !== 'failed' || replayed.error.name === turn.error.name)
+  const ending = entries.find(({ kind }) => kind === 'cancelling' || kind === 'cancelled' || kind === 'aborted');
+  if (ending?.kind !== 'aborted' || replayed?.kind !== 'failed' || replayed.error.name === ending.error.name)
     return undefined;
   const { name, message } = replayed.error;
-  return `the run has failed with ${turn.error.name}, but the function throws ${name}: ${message}`;
+  return `the run has failed with ${ending.error.name}, but the function throws ${name}: ${message}`;
 }

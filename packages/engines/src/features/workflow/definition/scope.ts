@@ -89,7 +89,7 @@ export interface WorkflowLimitOptions {
   readonly rateLimit?: RateLimiter | undefined;
   /**
    * The cost of one attempt in `rateLimit`, such as a number of tokens. Above the limit's capacity, the step fails.
-   * Steps of a similar cost take turns, and cheap ones can overtake an expensive one. Default 1.
+   * Steps of a similar cost alternate, and cheap ones can overtake an expensive one. Default 1.
    */
   readonly amount?: number | undefined;
   /**

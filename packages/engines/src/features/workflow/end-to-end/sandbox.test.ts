@@ -77,16 +77,16 @@ test('result() skips time until its promise settles, and no further', async () =
 
 test('result() waits days for the reply to a request, in a run that restarts and is replayed', async () => {
   await using box = sandbox({ repeat: true });
-  const turns = box.instance().workflow('turns', async (wf, turn: number) => {
+  const rounds = box.instance().workflow('rounds', async (wf, round: number) => {
     const question = await wf.request('ask');
     await wf.sleep('think', 3 * DAY);
-    await question.reply(turn);
-    return wf.restart(turn + 1);
+    await question.reply(round);
+    return wf.restart(round + 1);
   });
-  turns.work();
-  await turns.start('7', 1);
-  const other = box.instance().admin.workflow('turns');
-  for (const turn of [1, 2]) expect(await box.result(other.request('7', 'ask', null))).toBe(turn);
+  rounds.work();
+  await rounds.start('7', 1);
+  const other = box.instance().admin.workflow('rounds');
+  for (const round of [1, 2]) expect(await box.result(other.request('7', 'ask', null))).toBe(round);
 });
 
 test('result() rejects if the sandbox is closed first', async () => {

@@ -64,8 +64,8 @@ test('the limits apply to each generation, and a signal that is never received i
     lists.work();
     await lists.start('l', []);
     await lists.signal('l', 'other', 7n);
-    for (let turn = 0; turn < 50; turn++) {
-      await lists.signal('l', 'item', turn);
+    for (let round = 0; round < 50; round++) {
+      await lists.signal('l', 'item', round);
       await pass(100);
     }
     expect(await lists.get('l')).toMatchObject({ restarts: 50, signals: [{ name: 'other', value: 7n }] });
@@ -74,14 +74,14 @@ test('the limits apply to each generation, and a signal that is never received i
 test('each generation has its own keys and children, and ignores the late result of an earlier child', () =>
   simulated(async ({ shared }) => {
     const keys = new Set<string>();
-    const child = shared.workflow('child', async (wf, turn: number) => {
-      await wf.sleep('work', turn === 0 ? 5000 : 10_000, { cleanup: true });
+    const child = shared.workflow('child', async (wf, round: number) => {
+      await wf.sleep('work', round === 0 ? 5000 : 10_000, { cleanup: true });
       return wf.id;
     });
-    const parent = shared.workflow('parent', async (wf, turn: number) => {
+    const parent = shared.workflow('parent', async (wf, round: number) => {
       await wf.step('key', ({ key }) => void keys.add(key));
-      if (turn === 1) return wf.child('c', child, turn);
-      await wf.race([wf.child('c', child, turn), wf.sleep('patience', 1000)]);
+      if (round === 1) return wf.child('c', child, round);
+      await wf.race([wf.child('c', child, round), wf.sleep('patience', 1000)]);
       return wf.restart(1);
     });
     for (const each of [child, parent]) each.work();
@@ -188,15 +188,15 @@ test('the copies of a restart share a record with no other message', () =>
 
 test('a restart carries both an unreceived signal and a cancellation that has come too late', () =>
   simulated(async ({ shared, pass }) => {
-    const turns = shared.workflow('turns', async (wf) => {
+    const rounds = shared.workflow('rounds', async (wf) => {
       await wf.race([wf.step('slow', () => pass(2000)), wf.sleep('limit', 100)]);
       return wf.restart(undefined);
     });
-    turns.work();
-    await turns.start('1');
+    rounds.work();
+    await rounds.start('1');
     await pass(1000);
-    await turns.signal('1', 'note');
-    await turns.cancel('1');
-    await expect(turns.result('1')).rejects.toMatchObject({ reason: 'run-cancelled' });
-    expect(await turns.get('1')).toMatchObject({ restarts: 1, signals: [{ name: 'note' }] });
+    await rounds.signal('1', 'note');
+    await rounds.cancel('1');
+    await expect(rounds.result('1')).rejects.toMatchObject({ reason: 'run-cancelled' });
+    expect(await rounds.get('1')).toMatchObject({ restarts: 1, signals: [{ name: 'note' }] });
   }));

@@ -3,8 +3,8 @@ import { type Allowances, Disagreement, type Execution, type ObservedRun } from 
 import type { Step } from './program.fixture.ts';
 
 export const QUOTA = { max: 2, windowMs: 1500 } as const;
-/** How long the turn may take to reach a step, beyond the lag of its worker. */
-const TURN_MS = 1100;
+/** How long a free slot may take to reach a step, beyond the lag of its worker. */
+const SLOT_MS = 1100;
 
 type Runs = ReadonlyMap<string, ObservedRun>;
 
@@ -49,6 +49,6 @@ export function latestStartMs(
   // The calls from before a redrive still count, but are no longer in the logs.
   const isRedriven = [run, ...runs.values()].some(({ earlier }) => earlier !== undefined);
   let freeMs = dueMs + (isRedriven ? QUOTA.windowMs : 0);
-  for (const [fromMs, untilMs] of busy) if (fromMs! <= freeMs + TURN_MS) freeMs = Math.max(freeMs, untilMs!);
-  return freeMs + TURN_MS;
+  for (const [fromMs, untilMs] of busy) if (fromMs! <= freeMs + SLOT_MS) freeMs = Math.max(freeMs, untilMs!);
+  return freeMs + SLOT_MS;
 }

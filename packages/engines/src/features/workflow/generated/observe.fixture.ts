@@ -11,7 +11,7 @@ import { Sender } from './sender.fixture.ts';
 const LAST_CANCEL_MS = 8000;
 const FINISHED_BY_MS = 120_000;
 /**
- * A step that waits for a limit checks its ticket after this time. Only that check wakes a step which has had its turn
+ * A step that waits for a limit checks its ticket after this time. Only that check wakes a step which has had a slot
  * and removed its ticket, if a failover then restores its earlier wait.
  */
 const TICKET_CHECK_MS = 600_000;

@@ -50,7 +50,7 @@ test.each<[string, number, WayName]>([
   ['a race by hand within a loser that has ended is not noticed', 10_556, 'uninterrupted'],
   ['a race by hand whose winner leads to no call is not noticed', 6633, 'uninterrupted'],
   ['a child that has not begun ends although a failover has lost the message that cancels it', 361, 'failover'],
-  ['a step runs although a failover has undone its turn, and its ticket is gone', 7633, 'failover'],
+  ['a step runs although a failover has undone its slot, and its ticket is gone', 7633, 'failover'],
   ['a child may end before a cancellation that a failover has lost is posted again', 17_269, 'failover'],
   ['a cleanup step with which a loser reacts to a signal runs when the function fails', 17_793, 'uninterrupted'],
 ])('%s', async (_, seed, way) => {

@@ -111,12 +111,12 @@ test('the attempt of a chunk rises after a failure and after a crash, while othe
 test('output and progress outlast a restart and a redrive, and go with the run', () =>
   simulated(async ({ shared }) => {
     let isBroken = true;
-    const chats = shared.workflow('chats', async (wf, turn: number) => {
+    const chats = shared.workflow('chats', async (wf, round: number) => {
       await wf.step('model', ({ emit }) => {
-        emit(turn);
-        if (turn === 2 && isBroken) throw permanent('broken');
+        emit(round);
+        if (round === 2 && isBroken) throw permanent('broken');
       });
-      if (turn === 2) return;
+      if (round === 2) return;
       wf.progress('restarted');
       return wf.restart(2);
     });

@@ -23,13 +23,13 @@ const failOnce = (): Promise<never> => Promise.reject(new Error('reset'));
 
 test('a retry that emits nothing withdraws the failed attempt, but not the same step before a restart', () =>
   simulated(async ({ shared }) => {
-    const chats = shared.workflow('chats', async (wf, turn: number) => {
+    const chats = shared.workflow('chats', async (wf, round: number) => {
       await wf.step('model', (step) => {
-        if (turn === 1) return says('first')(step);
+        if (round === 1) return says('first')(step);
         if (step.attempt > 1) return 'tool call';
-        return turn === 2 ? failOnce() : says('half', failOnce)(step);
+        return round === 2 ? failOnce() : says('half', failOnce)(step);
       });
-      return turn < 3 ? wf.restart(turn + 1) : undefined;
+      return round < 3 ? wf.restart(round + 1) : undefined;
     });
     chats.work();
     await chats.start('a', 1);

@@ -108,7 +108,7 @@ test.each([
   }),
 );
 
-test('keys take turns at a rate limit, across workers and workflows, and after a deployment', () =>
+test('keys alternate at a rate limit, across workers and workflows, and after a deployment', () =>
   simulated(async ({ open, pass }) => {
     const served: string[] = [];
     const define = (shared: Coordinator, name: string) =>

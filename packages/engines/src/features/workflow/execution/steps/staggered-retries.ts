@@ -9,7 +9,7 @@ import { WAKE_MS, type WaitingStep } from './step-lines.ts';
 
 const LINES_MAX = 1000;
 
-export class RateTurns {
+export class StaggeredRetries {
   readonly #context: Context<unknown>;
   /** For each line, when its refused steps will retry, in the order of their first refusals. */
   readonly #lines = new LruMap<Map<string, number>>(LINES_MAX);

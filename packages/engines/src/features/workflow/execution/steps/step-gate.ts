@@ -1,6 +1,6 @@
 /**
  * Applies `rateLimit` and `concurrentMax` to the steps of a run. A refused step joins a line, and its run can be
- * released until the step's turn. See docs/internals/workflows.md#limits-on-steps.
+ * released until the step's ticket has a slot. See docs/internals/workflows.md#limits-on-steps.
  */
 import { after } from '@quorate/env/async';
 import { reasonOf } from '@quorate/patterns/base';
@@ -14,15 +14,15 @@ import { Semaphore } from '../../../semaphore/semaphore.ts';
 import type { WorkflowLimitOptions } from '../../definition/scope.ts';
 import type { Entry } from '../../storage/format/run.ts';
 import type { ClaimedRun } from '../journal/journal.ts';
-import { RateTurns } from './staggered-retries.ts';
+import { StaggeredRetries } from './staggered-retries.ts';
 import { linesOf, type Stage, StepLines, type WaitingStep } from './step-lines.ts';
 
 const WAIT = new Operation('workflow.wait');
 
 /**
- * A step's polling delay for a semaphore permit, as a fraction of the time it has waited. Even when its turn has come,
- * the permit may be held by a step that never joined the line. Such a holder wakes no waiting step when it releases the
- * permit.
+ * A step's polling delay for a semaphore permit, as a fraction of the time it has waited. Even when its ticket has a
+ * slot, the permit may be held by a step that never joined the line. Such a holder wakes no waiting step when it
+ * releases the permit.
  */
 const POLL_FRACTION = 0.05;
 const POLL_MIN_MS = 100;
@@ -170,9 +170,9 @@ export class StepGate {
       // steps that poll the limit would retry each time it allows one more attempt.
       const leastMs = Math.min(POLL_MIN_MS, POLL_FRACTION * rateLimit!.windowMs);
       if (rest.length > 0) return join(rest);
-      return context.state(RateTurns).refused(lines.at(-1)!, step, Math.max(leastMs, usage.retryAfterMs));
+      return context.state(StaggeredRetries).refused(lines.at(-1)!, step, Math.max(leastMs, usage.retryAfterMs));
     }
-    if (stages.includes('rate')) context.state(RateTurns).admitted(lines.at(-1)!, step);
+    if (stages.includes('rate')) context.state(StaggeredRetries).admitted(lines.at(-1)!, step);
     const leaving = leaveRate();
     const release = async (): Promise<void> => {
       await Promise.all([leaving, permit?.[Symbol.asyncDispose]()]);

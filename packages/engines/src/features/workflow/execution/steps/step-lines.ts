@@ -36,7 +36,7 @@ const WAITING_CHECK_MS = 10_000;
  *
  * - `permit` waits for the concurrency limit of `key`. This line is separate for each rate limit, so that one rate
  *   limit cannot block the steps of another.
- * - `share` lets only a few steps of `key` into the next line, so that keys take turns.
+ * - `share` lets only a few steps of `key` into the next line, so that keys alternate.
  * - `rate` waits for the rate limit, and is shared by all keys.
  *
  * The last two are separate for each power of two in `amount`, because their slots depend on the cost of a step.
