@@ -6,9 +6,8 @@ import { optionsIn } from '../queue-jobs/new-jobs.ts';
 import { queueStoreOf } from '../queue-jobs/store.ts';
 import { lastStarted, ScheduleRules, scheduleOfStarted, startedIdOf } from '../schedule/record.ts';
 import { ScheduleStore } from '../schedule/store.ts';
-import { runIdOf } from '../workflow/queries/queries.ts';
 import { summaryOf } from '../workflow/queries/run-info.ts';
-import { queueOf } from '../workflow/storage/format/run.ts';
+import { queueOf, runIdOf } from '../workflow/storage/format/run.ts';
 import { COUNT_MAX, type Inspection, type Symptom, symptom } from './check.ts';
 
 /** Schedules may be many, so up to this many failures are read to name the suspects. With more, all are examined. */

@@ -7,7 +7,7 @@ import { queryOf } from '../workflow/queries/filter.ts';
 import { countAll, countRuns, findPage } from '../workflow/queries/queries.ts';
 import { summaryOf } from '../workflow/queries/run-info.ts';
 import { search } from '../workflow/queries/search.ts';
-import type { RunFailure } from '../workflow/storage/format/outcome.ts';
+import { failureOf } from '../workflow/storage/format/outcome.ts';
 import { QUEUE_PREFIX, signalQueueOf } from '../workflow/storage/format/run.ts';
 import { heldRuns } from '../workflow/storage/held-runs.ts';
 import { type RunStore, RunStores } from '../workflow/storage/run-store.ts';
@@ -112,7 +112,7 @@ async function missedDeadlines(store: RunStore, since: Date): Promise<StoredQueu
   const missed: StoredQueueJob[] = [];
   let read = 0;
   for await (const jobs of search(store, query, CANCELLED_PAGE, VALUE_MAX_BYTES)) {
-    missed.push(...jobs.filter(({ result = '{}' }) => (JSON.parse(result) as RunFailure).hasMissedDeadline));
+    missed.push(...jobs.filter((job) => failureOf(job).hasMissedDeadline));
     read += jobs.length;
     if (read > COUNT_MAX) break;
   }

@@ -11,7 +11,8 @@ import { describeDefect, FunctionHost } from '../execution/function/function-hos
 import { checkedResult } from '../execution/function/outgoing-values.ts';
 import { seedOf } from '../execution/function/random.ts';
 import { packItem, unpackItem } from '../storage/format/records.ts';
-import { type Entry, FORMAT, type Outcome, type RunData, runDataOf } from '../storage/format/run.ts';
+import { type Entry, type Outcome, type RunData, runDataOf } from '../storage/format/run.ts';
+import { isNewerFormat } from '../storage/format/versions.ts';
 
 /** Everything that a replay of one run needs, as plain JSON. Keep it as a test fixture. It contains the run's data. */
 export interface WorkflowHistory {
@@ -70,7 +71,7 @@ export async function mismatchOf(definition: Definition, history: WorkflowHistor
     journal,
     end,
   } = WITHOUT_CODEC.unpack(structuredClone(history), ['input']);
-  if (format > FORMAT) return 'it was written by a newer release of Quorate';
+  if (isNewerFormat(format)) return 'it was written by a newer release of Quorate';
   // Version 0 means that a process without the workflow's code started the run, and that no worker has begun to execute
   // it. So there is nothing to check.
   if (version === 0) return undefined;

@@ -2,6 +2,7 @@
  * Enforces the deadline of a run that is queued behind other runs with its key. No worker can claim that run, so a
  * timer cancels it. The timer is a delayed job in a separate queue. It does nothing if the run has begun by then.
  */
+
 import { reasonOf } from '@quorate/patterns/base';
 import type { QueueOutcome, StoredQueueJob } from '../../../ports/queue-store.ts';
 import { errorFromDetails } from '../../../runtime/errors/error-details.ts';
@@ -12,7 +13,7 @@ import { historyIn } from '../../queue-jobs/new-jobs.ts';
 import { Meter } from '../../stats/meter.ts';
 import { deadlineQueueOf, type Timer } from '../storage/deadline-jobs.ts';
 import { isMissedDeadline, outcomeOf } from '../storage/format/outcome.ts';
-import { cancelMessage, type RunData } from '../storage/format/run.ts';
+import { cancelMessage, payloadOf } from '../storage/format/run.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import { deadlineError, warnOfMissedDeadline } from './deadline.ts';
 
@@ -41,7 +42,7 @@ async function expire(store: RunStore, held: HeldJob): Promise<QueueOutcome> {
   // The timer is added before its run, so with a very short deadline the run may not exist yet. Wait for it.
   if (job === undefined)
     return store.context.serverClock.now() < atMs + store.timeoutMs ? { kind: 'release', delayMs: RETRY_MS } : DONE;
-  const { id, deadline } = JSON.parse(job.data) as RunData;
+  const { id, deadline } = payloadOf(job);
   if (job.startedAtMs !== undefined || deadline === undefined || deadline.atMs > atMs) return DONE;
   const error = deadlineError(store.workflow, id, deadline.ms);
   // An earlier attempt of this timer may have cancelled the run, and failed before notifying the run's parent. So on a

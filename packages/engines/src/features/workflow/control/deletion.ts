@@ -1,10 +1,10 @@
 /** Erases a finished run with its descendants. Children go first, so that an interrupted call can be repeated. */
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
-import { groupsOf, runIdOf } from '../queries/queries.ts';
+import { groupsOf } from '../queries/queries.ts';
 import { listStartsOf } from '../storage/format/generations.ts';
 import { isFinished, stateOf } from '../storage/format/outcome.ts';
-import { QUEUE_PREFIX } from '../storage/format/run.ts';
+import { QUEUE_PREFIX, runIdOf } from '../storage/format/run.ts';
 import { parentTerm } from '../storage/format/terms.ts';
 import { unmarkRun } from '../storage/held-runs.ts';
 import { Replies } from '../storage/replies.ts';

@@ -3,6 +3,7 @@
  * the run's worker validates the signal and reports a rejection. The operator's view may be outdated, so a signal can
  * be addressed to the one `receive` call that was displayed.
  */
+
 import { workflowCallKey } from '@quorate/patterns/workflow';
 import { sleep } from '../../../runtime/async/time.ts';
 import type { Context } from '../../../runtime/context.ts';
@@ -11,7 +12,7 @@ import type { WorkflowRuns } from '../api/runs.ts';
 import { summaryOf, timelineOf, unreadOf, type WorkflowStepInfo } from '../queries/run-info.ts';
 import { generationOf, isObsolete, OPERATOR_ID, wasReceived } from '../storage/format/generations.ts';
 import { isFinished } from '../storage/format/outcome.ts';
-import { jobIdOf, type RunData, type Signal } from '../storage/format/run.ts';
+import { jobIdOf, payloadOf, type Signal } from '../storage/format/run.ts';
 import { rejectionsOf } from '../storage/replies.ts';
 import { type RunStore, RunStores } from '../storage/run-store.ts';
 import { READ_MAX_LENGTH, snapshotOf } from '../storage/snapshot.ts';
@@ -49,7 +50,7 @@ async function inspect(store: RunStore, id: string) {
   const unread = unreadOf(snapshot);
   const { steps } = timelineOf(store.workflow, summaryOf(store.context.values, store.workflow, job), snapshot);
   const rejections = await rejectionsOf(store.context, job.id, unread);
-  return { ...snapshot, data: JSON.parse(job.data) as RunData, unread, steps, rejections };
+  return { ...snapshot, data: payloadOf(job), unread, steps, rejections };
 }
 
 type Inspected = NonNullable<Awaited<ReturnType<typeof inspect>>>;

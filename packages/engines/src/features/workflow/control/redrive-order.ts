@@ -2,9 +2,9 @@
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { EngineError, shown } from '../../../runtime/errors/engine-error.ts';
 import { type RunQuery, timeDigits } from '../queries/filter.ts';
-import { jobsOf, runIdOf } from '../queries/queries.ts';
+import { jobsOf } from '../queries/queries.ts';
 import { stateOf } from '../storage/format/outcome.ts';
-import { fieldsIn } from '../storage/format/run.ts';
+import { fieldsIn, runIdOf } from '../storage/format/run.ts';
 import { keyTerm } from '../storage/format/terms.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import type { Proposal } from './redrive-plan.ts';

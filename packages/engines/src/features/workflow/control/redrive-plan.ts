@@ -2,6 +2,7 @@
  * Builds the plan of a redrive for the application. To the kernel's plan, it adds the step keys, the calls of child
  * runs, and the reason for any refusal.
  */
+
 import {
   continuedJournal,
   describeWorkflowCall,
@@ -20,7 +21,16 @@ import type { WorkflowRedriveOptions } from '../definition/options.ts';
 import type { WorkflowRunState } from '../definition/run-state.ts';
 import type { WorkflowStepInfo } from '../queries/run-info.ts';
 import { listStartsOf, nextEpochOf } from '../storage/format/generations.ts';
-import { type ChildRun, type Entry, isNote, jobIdOf, keyOf, type RunData, stepKeyOf } from '../storage/format/run.ts';
+import {
+  type ChildRun,
+  type Entry,
+  isNote,
+  jobIdOf,
+  keyOf,
+  payloadOf,
+  type RunData,
+  stepKeyOf,
+} from '../storage/format/run.ts';
 import { type RunStore, RunStores } from '../storage/run-store.ts';
 
 /** One call in a {@link WorkflowRedrivePlan}. */
@@ -126,7 +136,7 @@ export async function proposeRedrive(
   entries: readonly Entry[],
   { fromStep, afterUndone, calls: which }: WorkflowRedriveOptions,
 ): Promise<Proposal> {
-  const run = `run ${(JSON.parse(job.data) as RunData).id} of workflow ${store.workflow}`;
+  const run = `run ${payloadOf(job).id} of workflow ${store.workflow}`;
   const rewound = fromStep === undefined ? undefined : rewoundCall(run, entries, fromStep);
   const choices = { rewound, afterUndone, calls: which };
   const family: Family = { calls: [], deleted: [], running: [], hasWork: false };
@@ -155,7 +165,7 @@ async function addRun(
   choices: RedriveChoices,
   run: ChildRun | undefined,
 ): Promise<void> {
-  const data = JSON.parse(job.data) as RunData;
+  const data = payloadOf(job);
   const children: (ChildRun & { readonly call: WorkflowPlannedCall; readonly isOpen: boolean })[] = [];
   for (const { id, action, reason, isUndecided, hasFailed, isOpen, ...own } of planOf(data, entries, choices).calls) {
     const epoch = action === 'repeat' ? nextEpochOf(data) : own.epoch;

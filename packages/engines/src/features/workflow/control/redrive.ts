@@ -3,6 +3,7 @@
  * payload. The worker that claims the run next computes the redrive's plan from those choices, and stores the plan in
  * the journal.
  */
+
 import type { RedriveChoices } from '@quorate/patterns/workflow';
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
@@ -10,7 +11,8 @@ import { checkName } from '../../../runtime/validation/arguments.ts';
 import type { WorkflowRedriveOptions } from '../definition/options.ts';
 import { listStartsOf, nextEpochOf } from '../storage/format/generations.ts';
 import { isFinished, JOB_STATES, stateOf } from '../storage/format/outcome.ts';
-import type { Redrive, RunData } from '../storage/format/run.ts';
+import type { Redrive } from '../storage/format/run.ts';
+import { payloadOf } from '../storage/format/run.ts';
 import { unmarkRun } from '../storage/held-runs.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import { deadlineOf } from './deadline.ts';
@@ -56,7 +58,7 @@ export async function applyProposal(store: RunStore, { job, choices, plan, isIdl
   const isApplied = await (choices === undefined ? store.redrive(job.id) : reopen(store, job, choices));
   if (isApplied) await unmarkRun(store, job);
   if (isApplied && isIdle) {
-    const message = `run ${(JSON.parse(job.data) as RunData).id} of workflow ${store.workflow} was redriven. ${plan.summary}`;
+    const message = `run ${payloadOf(job).id} of workflow ${store.workflow} was redriven. ${plan.summary}`;
     store.context.warnings.emit('QUORATE_WORKFLOW', message);
   }
   return isApplied;
@@ -76,14 +78,14 @@ export function redriveChild(
   { afterUndone, calls }: RedriveChoices,
   epoch?: number,
 ): Promise<boolean> {
-  const { parent, input, $input } = JSON.parse(wanted) as RunData & { $input?: unknown };
+  const { parent, input, $input } = payloadOf({ data: wanted });
   const hasRestarted = listStartsOf(job).journal > 0;
   return reopen(store, job, { afterUndone, calls, epoch }, hasRestarted ? { parent } : { parent, input, $input });
 }
 
 /** Whether the run's inbox has a cancellation or termination that came after its latest redrive. */
 export async function isCancelled(store: RunStore, job: Pick<StoredQueueJob, 'id' | 'data'>): Promise<boolean> {
-  let obsolete = (JSON.parse(job.data) as RunData).redrive?.messages ?? 0;
+  let obsolete = payloadOf(job).redrive?.messages ?? 0;
   for await (const { kind } of store.items(job.id, 'inbox', listStartsOf(job).inbox))
     if (obsolete-- <= 0 && (kind === 'cancel' || kind === 'terminate')) return true;
   return false;
@@ -96,7 +98,7 @@ async function reopen(
   changes: object = {},
 ): Promise<boolean> {
   const { serverClock } = store.context;
-  const before = JSON.parse(job.data) as RunData;
+  const before = payloadOf(job);
   let messages = 0;
   for await (const _ of store.items(job.id, 'inbox', listStartsOf(job).inbox)) messages++;
   await serverClock.refresh();
@@ -111,6 +113,6 @@ async function reopen(
     const reopening = { id: job.id, before: job.data, data, version: before.version || undefined };
     if (await store.reopen(reopening)) return true;
     const now = isRepeat ? await store.job(job.id) : undefined;
-    return now !== undefined && nextEpochOf(JSON.parse(now.data)) > redrive.epoch;
+    return now !== undefined && nextEpochOf(payloadOf(now)) > redrive.epoch;
   });
 }

@@ -1,4 +1,5 @@
 /** The caller's side of a request: it sends a signal, and waits for the reply or for the end of the run. */
+
 import { heapSizeOf } from '@quorate/patterns/resilience';
 import { isTransient } from '../../../runtime/errors/classify.ts';
 import { EngineError, isEngineError, shown } from '../../../runtime/errors/engine-error.ts';
@@ -11,7 +12,7 @@ import { ReadPacer } from '../../queue/announcements.ts';
 import type { QueueResultOptions } from '../../queue/options.ts';
 import type { WorkflowRequestOptions } from '../definition/options.ts';
 import { checkRepeatedSignal } from '../storage/first-signals.ts';
-import { jobIdOf, type RunData, type Signal } from '../storage/format/run.ts';
+import { fieldsIn, jobIdOf, type Signal } from '../storage/format/run.ts';
 import { Replies, type Reply, replyAddressOf } from '../storage/replies.ts';
 import type { RunStore } from '../storage/run-store.ts';
 
@@ -119,7 +120,7 @@ export class Request {
   async #readAddress(signal: Signal): Promise<Address> {
     const { store } = this.#target;
     const payload = await store.send(() => store.payload(this.#jobId));
-    const data: Partial<RunData> = JSON.parse(payload ?? '{}') ?? {};
+    const data = fieldsIn(payload);
     const replyTo = replyAddressOf(data.token, signal);
     return { replyTo, reply: payload === undefined ? undefined : await store.send(() => this.#read(replyTo)) };
   }

@@ -3,13 +3,14 @@
  * considers only a run's age. This sweeper keeps a child while a redrive of its parent may need it, and a failed run
  * while signals with `startWith` wait for it.
  */
+
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { readEach } from '../../../runtime/async/read-each.ts';
 import type { Sweeper } from '../../queue/options.ts';
 import { queryOf } from '../queries/filter.ts';
 import { withValues } from '../queries/large-jobs.ts';
 import { groupsOf } from '../queries/queries.ts';
-import { fieldsIn, jobIdOf, type RunData } from '../storage/format/run.ts';
+import { fieldsIn, jobIdOf, payloadOf } from '../storage/format/run.ts';
 import { PARENT_PREFIX } from '../storage/format/terms.ts';
 import { markRun, unmarkRun } from '../storage/held-runs.ts';
 import { type RunStore, RunStores } from '../storage/run-store.ts';
@@ -95,7 +96,7 @@ export class RunSweeper implements Sweeper {
 /** Returns the jobs that a redrive of their parent may need. */
 async function neededChildren({ context }: RunStore, jobs: readonly StoredQueueJob[]): Promise<Set<StoredQueueJob>> {
   const children = jobs.flatMap((job) => {
-    const { parent } = JSON.parse(job.data) as RunData;
+    const { parent } = payloadOf(job);
     return parent === undefined ? [] : { job, ...parent, parentId: jobIdOf(parent.workflow, parent.id) };
   });
   const needed = new Set<StoredQueueJob>();
@@ -104,7 +105,7 @@ async function neededChildren({ context }: RunStore, jobs: readonly StoredQueueJ
     const byParent = Map.groupBy(group, ({ parentId }) => parentId);
     const parents = await store.request(() => store.port.get(store.queue, [...byParent.keys()], 0));
     for await (const parent of withValues(store, parents)) {
-      const { restart } = JSON.parse(parent.data) as RunData;
+      const { restart } = payloadOf(parent);
       for (const { job, epoch = 0 } of byParent.get(parent.id)!) {
         // `isCurrent` is false if the parent's id now belongs to a newer run, or if the parent has restarted since it
         // started this child.

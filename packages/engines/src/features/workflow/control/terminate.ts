@@ -7,7 +7,7 @@ import { EventMarks } from '../storage/events/marks.ts';
 import { unregister } from '../storage/events/registry.ts';
 import { listStartsOf } from '../storage/format/generations.ts';
 import { isFinished, stateOf } from '../storage/format/outcome.ts';
-import { type ChildRun, childKey, isNote, jobIdOf, keyOf, type RunData, runJob } from '../storage/format/run.ts';
+import { type ChildRun, childKey, isNote, jobIdOf, keyOf, payloadOf, runJob } from '../storage/format/run.ts';
 import { UnreadSignals } from '../storage/format/unread-signals.ts';
 import { type RunStore, RunStores } from '../storage/run-store.ts';
 
@@ -47,7 +47,7 @@ export async function terminate(store: RunStore, id: string): Promise<boolean> {
   const ended = { ...job, state: 'cancelled' } as const;
   await Promise.all([store.send(() => store.tellParent(ended)), store.timers.remove(job)]);
   const unread = new UnreadSignals();
-  const events = new EventMarks(JSON.parse(job.data));
+  const events = new EventMarks(payloadOf(job));
   const children = await readJournal(store, job, unread, events);
   for (const wait of events.open) await unregister(store, jobId, wait);
   for (let start = 0; start < children.length; start += TERMINATIONS_AT_ONCE)
@@ -73,7 +73,7 @@ async function readJournal(
 ): Promise<OpenChild[]> {
   const open = new Map<string, OpenChild>();
   const byCall = new Map<string, string>();
-  const { id } = JSON.parse(job.data) as RunData;
+  const { id } = payloadOf(job);
   for await (const item of store.items(job.id, 'journal', listStartsOf(job).journal)) {
     if (item.kind === 'starting') open.set(childKey(item.child), { ...item.child, isStarting: true });
     events.addItem(item);

@@ -1,18 +1,18 @@
 /** Applies the hooks `around` and `onFailed`, which are options of `Coordinator`, to the claims of runs. */
+
 import { reasonOf } from '@quorate/patterns/base';
 import type { ClaimedQueueJob, QueueOutcome } from '../../../ports/queue-store.ts';
 import type { Work } from '../../../runtime/handlers/work.ts';
 import type { HeldJob } from '../../queue/worker/attempt.ts';
 import { FINAL_ERROR, type WithFinalError } from '../../queue/worker/hooks.ts';
 import type { Definition } from '../definition/options.ts';
-import type { RunData } from '../storage/format/run.ts';
+import { runIdOf } from '../storage/format/run.ts';
 import { callbackOutcome } from './endings.ts';
 
 type Outcome = (QueueOutcome & WithFinalError) | undefined;
 
 export function identifyRun(name: string, job: ClaimedQueueJob): Pick<Work, 'kind' | 'name' | 'id'> {
-  const { id = job.id } = (JSON.parse(job.data) ?? {}) as Partial<RunData>;
-  return { kind: 'workflow', name, id };
+  return { kind: 'workflow', name, id: runIdOf(job) };
 }
 
 /**

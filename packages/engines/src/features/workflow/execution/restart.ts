@@ -1,7 +1,3 @@
-/**
- * Ends a generation of a run. The worker settles the run's job with a `release`, which atomically replaces the payload
- * and deletes the generation's journal and inbox records. Every earlier write is safe to repeat after a crash.
- */
 import type { QueueOutcome } from '../../../ports/queue-store.ts';
 import { randomId } from '../../../runtime/random-id.ts';
 import { Operation } from '../../../runtime/tracing/operation.ts';
@@ -9,9 +5,9 @@ import { checkSize } from '../../../runtime/values/size.ts';
 import { VALUE_MAX_BYTES as JOB_MAX_BYTES } from '../../queue-jobs/new-jobs.ts';
 import { carriedDigests, nextEpochOf, remembered } from '../storage/format/generations.ts';
 import { itemsIn } from '../storage/format/records.ts';
+import type { RunPayload } from '../storage/format/run.ts';
 import {
   type Cancellation,
-  FORMAT,
   type Message,
   messageKey,
   type Restart,
@@ -19,6 +15,7 @@ import {
   type Signal,
   storedLimits,
 } from '../storage/format/run.ts';
+import { FORMAT } from '../storage/format/versions.ts';
 import { copyFor, countRelays, hasReceivedStart, type Succession } from '../storage/next-run.ts';
 import type { FunctionHost } from './function/function-host.ts';
 import { type ClaimedRun, claimLost, type Journal } from './journal/journal.ts';
@@ -44,7 +41,7 @@ export async function restartOutcome(run: Run, host: FunctionHost, input: unknow
       events: events.remembered(),
       hasReceivedStart: hasReceivedStart(data, ended) || undefined,
     };
-    const { $input: _, redrive: _redrive, ...kept } = data as RunData & { readonly $input?: unknown };
+    const { $input: _, redrive: _redrive, ...kept } = data as RunPayload;
     const next: RunData = { ...kept, format: FORMAT, version, input, limits: storedLimits(definition), restart };
     const text = checkSize('the input', JSON.stringify(context.values.pack(next, ['input'])), JOB_MAX_BYTES);
     if (RESTART.isObserved) RESTART.begin({ engine: context.backend.name, name, id })();

@@ -16,7 +16,8 @@ import { companionsOf, type StartRun } from '../control/companions.ts';
 import { RunSweeper } from '../control/sweeper.ts';
 import type { Definition, WorkflowWorkOptions } from '../definition/options.ts';
 import { Backfills } from '../queries/backfill.ts';
-import { ANY_VERSION, FORMAT, REQUESTED_AT, type RunData } from '../storage/format/run.ts';
+import { ANY_VERSION, fieldsIn, isRun, REQUESTED_AT, type RunData } from '../storage/format/run.ts';
+import { isNewerFormat, predatesIndex } from '../storage/format/versions.ts';
 import type { RelayedSignal, RunStore } from '../storage/run-store.ts';
 import { type RelayedStart, relay } from '../storage/signal-relay.ts';
 import { Activation, type WorkerState } from './activation.ts';
@@ -84,11 +85,11 @@ function runWorker(
     return { kind: 'release', delayMs: NEWER_FORMAT_DELAY_MS };
   };
   const execute = async (claim: HeldJob): Promise<QueueOutcome | undefined> => {
-    const data = JSON.parse(claim.job.data) as RunData | null;
-    if (typeof data?.format !== 'number') return { kind: 'fail', error: 'this job is not a run of a workflow' };
-    if (data.format > FORMAT) return putOff(data);
+    const data = fieldsIn(claim.job.data);
+    if (!isRun(data)) return { kind: 'fail', error: 'this job is not a run of a workflow' };
+    if (isNewerFormat(data.format)) return putOff(data);
     if (data.version === ANY_VERSION || data.replacing !== undefined) return completeStart(definition, data);
-    if (data.format === 1) await backfills.addClaimed(store, claim.job).catch(() => {});
+    if (predatesIndex(data.format)) await backfills.addClaimed(store, claim.job).catch(() => {});
     const run = definition.functions.get(data.version);
     // This worker has no function for the run's version. It was able to claim the job only because older versions of
     // Quorate stored no workflow version on jobs. Release the job and set its version, so that only workers with that

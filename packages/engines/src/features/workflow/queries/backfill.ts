@@ -2,6 +2,7 @@
  * Indexes the runs that were stored before the index existed. The first worker or query of a workflow reads all its
  * runs once, and then writes a record which marks the index as complete.
  */
+
 import type { JobPhase, UnindexedJob } from '../../../ports/job-index.ts';
 import type { QueueJobState, StoredQueueJob } from '../../../ports/queue-store.ts';
 import { readRecords } from '../../../runtime/async/read-records.ts';
@@ -9,7 +10,7 @@ import type { Context } from '../../../runtime/context.ts';
 import { fingerprintOf } from '../../../runtime/fingerprint.ts';
 import { withTimeouts } from '../../../runtime/intercept.ts';
 import { stateOf } from '../storage/format/outcome.ts';
-import type { RunData } from '../storage/format/run.ts';
+import { fieldsIn, isRun } from '../storage/format/run.ts';
 import { termsOf } from '../storage/format/terms.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import { phaseOf } from './filter.ts';
@@ -28,9 +29,8 @@ type Job = Pick<StoredQueueJob, 'id' | 'data' | 'key'>;
 const recordKeyOf = ({ workflow }: RunStore): string => `workflow-index/${fingerprintOf([workflow])}`;
 
 function unindexed({ id, data, key }: Job, phase: JobPhase): UnindexedJob {
-  const run: Partial<RunData> | null = JSON.parse(data);
-  const isRun = typeof run?.format === 'number';
-  return { id, phase, terms: termsOf(isRun ? (run as RunData) : { id }, key) };
+  const run = fieldsIn(data);
+  return { id, phase, terms: termsOf(isRun(run) ? run : { id }, key) };
 }
 
 export class Backfills {

@@ -1,9 +1,11 @@
 /** Lists, counts and changes the runs that match a query. */
+
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import { countsUpTo, FINISHED_COUNT_MAX, type QueueJobCounts } from '../../queue-jobs/counts.ts';
 import type { WorkflowRunState } from '../definition/run-state.ts';
 import { JOB_STATES } from '../storage/format/outcome.ts';
+import { runIdOf } from '../storage/format/run.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import { Backfills } from './backfill.ts';
 import { beyond, inState, isUnfiltered, phaseOf, RUN_STATES, type RunQuery, timeDigits } from './filter.ts';
@@ -170,8 +172,6 @@ export async function* groupsOf(store: RunStore, wanted: RunQuery): AsyncGenerat
   }
   if (group.length > 0) yield group;
 }
-
-export const runIdOf = (job: StoredQueueJob): string => (JSON.parse(job.data) as { id?: string } | null)?.id ?? job.id;
 
 /**
  * Calls `change` for each matching run, and returns how many calls returned true. Runs with the same key are changed

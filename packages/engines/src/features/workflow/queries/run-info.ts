@@ -15,7 +15,15 @@ import { historyIn } from '../../queue-jobs/new-jobs.ts';
 import type { WorkflowRunState } from '../definition/run-state.ts';
 import { isObsolete } from '../storage/format/generations.ts';
 import { JOB_STATES, outcomeOf, stateOf, stuckOf } from '../storage/format/outcome.ts';
-import { type Entry, keyOf, NO_PROGRESS, type RunData, runDataOf, type Signal } from '../storage/format/run.ts';
+import {
+  type Entry,
+  keyOf,
+  NO_PROGRESS,
+  payloadOf,
+  runDataOf,
+  type Signal,
+  startedAtMsOf,
+} from '../storage/format/run.ts';
 import { UnreadSignals } from '../storage/format/unread-signals.ts';
 import type { Snapshot } from '../storage/snapshot.ts';
 
@@ -144,9 +152,7 @@ export function summaryOf<I, R>(values: Values, workflow: string, job: StoredQue
     tags,
     parent: parent && { workflow: parent.workflow, id: parent.id },
     ...(origin?.event && { trigger: origin.event }),
-    // If a `startWith` signal has replaced a finished run, the new run reuses the old job. `addedAtMs` is then too
-    // early, and `origin.atMs` is the start time.
-    startedAt: new Date(Math.max(job.addedAtMs, origin?.atMs ?? 0)),
+    startedAt: new Date(startedAtMsOf(job, data)),
     deadlineAt: deadline && new Date(deadline.atMs),
     restarts: restart?.count ?? 0,
     finishedAt: job.finishedAtMs === undefined ? undefined : new Date(job.finishedAtMs),
@@ -166,7 +172,7 @@ export function abridged<I, R>(
   const exceeds = (text: string = ''): boolean => byteLength(text) > valueMaxBytes;
   // The payload (`job.data`) contains more than the input. So if the payload is too large, measure the input alone.
   const inputText = (): string | undefined => {
-    const { input, $input } = JSON.parse(job.data) ?? {};
+    const { input, $input } = payloadOf(job);
     return JSON.stringify($input ?? input);
   };
   const isLarge = (exceeds(job.data) && exceeds(inputText())) || (job.state === 'completed' && exceeds(job.result));
@@ -181,7 +187,7 @@ const WAIT_ENDED = 'the wait that it was sent to has ended';
 
 /** Returns the signals that a run has been sent and has not received. */
 export function unreadOf({ job, journal, inbox }: Lists): Signal[] {
-  const data: Partial<RunData> = JSON.parse(job.data) ?? {};
+  const data = payloadOf(job);
   const unread = new UnreadSignals();
   const { spent, entries } = continuedJournal(journal);
   for (const entry of [...spent, ...entries]) unread.addEntry(entry);
@@ -243,7 +249,7 @@ export function timelineOf(
     step.state = isTimeout ? 'timed-out' : entry.kind === 'retry' ? 'retrying' : entry.kind;
   }
   if (JOB_STATES[state] === 'completed' || JOB_STATES[state] === 'cancelled') abandonOpen();
-  const data: Partial<RunData> = JSON.parse(job.data) ?? {};
+  const data = payloadOf(job);
   const signals = unreadOf({ job, journal, inbox }).map(({ id, name, value, atMs, replyTo, wait }) => {
     const hasEnded = wait !== undefined && steps.get(wait)?.finishedAt !== undefined;
     const error = rejections?.get(id) ?? (hasEnded ? WAIT_ENDED : undefined);

@@ -6,9 +6,11 @@
  * page of each list, and checks only the jobs of the page that reaches farthest in the sort order. So the most
  * selective condition determines the cost.
  */
+
 import type { JobPhase } from '../../../ports/job-index.ts';
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { isInRange } from '../../queue/management/finish-range.ts';
+import { runIdOf } from '../storage/format/run.ts';
 import { ANY_RUN, idTerm, isAmbiguous } from '../storage/format/terms.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import { FAILING_PHASES, FAILURE_MAX_BYTES, inErrorGroup } from './failed-runs.ts';
@@ -49,7 +51,7 @@ export function matches(query: RunQuery, job: StoredQueueJob): boolean {
   if (idPrefix === undefined) return true;
   const prefix = idTerm(idPrefix);
   if (!index.terms.some((term) => term.startsWith(prefix))) return false;
-  return !isAmbiguous(idPrefix) || (JSON.parse(job.data) as { id: string }).id.startsWith(idPrefix);
+  return !isAmbiguous(idPrefix) || runIdOf(job).startsWith(idPrefix);
 }
 
 function readOrdered(store: RunStore, query: RunQuery, limit: number): Promise<Candidates>[] {

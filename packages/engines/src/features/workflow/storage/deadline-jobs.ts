@@ -2,6 +2,7 @@
  * Stores the timers of runs that have both a key and a deadline. No worker can claim a run while it waits for its key,
  * so a separate delayed job enforces the deadline. `deadline-timers.ts` handles those jobs.
  */
+
 import { Batcher } from '@quorate/env/async';
 import type { NewQueueJob, QueueStore } from '../../../ports/queue-store.ts';
 import type { Context } from '../../../runtime/context.ts';
@@ -10,7 +11,7 @@ import { Queue } from '../../queue/queue.ts';
 import { Companions, companionQueueOf } from '../../queue-jobs/companion-queues.ts';
 import { newJob } from '../../queue-jobs/new-jobs.ts';
 import { BATCH } from './format/records.ts';
-import type { RunData } from './format/run.ts';
+import { payloadOf } from './format/run.ts';
 
 export const DEADLINE_QUEUE_PREFIX = 'quorate/deadlines/';
 
@@ -79,7 +80,7 @@ export class DeadlineTimers {
 
   #timerOf({ id: jobId, key, data }: Run): NewQueueJob | undefined {
     if (key === undefined) return undefined;
-    const { deadline, token } = JSON.parse(data) as RunData;
+    const { deadline, token } = payloadOf({ data });
     if (deadline === undefined) return undefined;
     const timer: Timer = { jobId, atMs: deadline.atMs };
     const id = fingerprintOf([`${jobId} ${token} ${deadline.atMs}`]).slice(0, 24);

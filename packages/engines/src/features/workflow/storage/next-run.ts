@@ -12,7 +12,8 @@ import { StoredActions } from '../../queue/producer/stored-actions.ts';
 import { VALUE_MAX_BYTES as JOB_MAX_BYTES } from '../../queue-jobs/new-jobs.ts';
 import type { EventMarks } from './events/marks.ts';
 import { generationOf, nextEpochOf, remembered } from './format/generations.ts';
-import { FORMAT, jobIdOf, messageKey, NO_PROGRESS, type Restart, type RunData, type Signal } from './format/run.ts';
+import { jobIdOf, messageKey, NO_PROGRESS, type Restart, type RunData, type Signal } from './format/run.ts';
+import { FORMAT } from './format/versions.ts';
 import type { RunStore } from './run-store.ts';
 
 const RELAYS_MAX = 100_000;

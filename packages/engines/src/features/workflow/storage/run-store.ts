@@ -26,7 +26,7 @@ import { DEFAULT_LIMITS, type RunLimits } from '../definition/options.ts';
 import { DeadlineTimers } from './deadline-jobs.ts';
 import { FirstSignals } from './first-signals.ts';
 import { isObsolete, listStartsOf } from './format/generations.ts';
-import { failureText, outcomeOf, type RunFailure } from './format/outcome.ts';
+import { failureOf, failureText, outcomeOf } from './format/outcome.ts';
 import { itemsIn, itemText } from './format/records.ts';
 import {
   type Cancellation,
@@ -36,10 +36,12 @@ import {
   jobIdOf,
   type Message,
   type Note,
+  payloadOf,
   queueOf,
   resultMessage,
   type Signal,
   signalQueueOf,
+  startedAtMsOf,
 } from './format/run.ts';
 import { UnreadSignals } from './format/unread-signals.ts';
 import { type Behind, InboxWriter, type InboxWriterOptions, type Post, type PostResult } from './inbox-writer.ts';
@@ -131,9 +133,7 @@ export class RunStore {
 
   isSeen(job: StoredQueueJob): boolean {
     if (this.seen === undefined) return true;
-    // If a `startWith` signal has replaced a finished run, the new run reuses the old job. `addedAtMs` is then too
-    // early, and `origin.atMs` is the start time.
-    return isSeen({ ...job, addedAtMs: Math.max(job.addedAtMs, fieldsIn(job.data).origin?.atMs ?? 0) }, this.seen);
+    return isSeen({ ...job, addedAtMs: startedAtMsOf(job, payloadOf(job)) }, this.seen);
   }
 
   /**
@@ -252,7 +252,7 @@ export class RunStore {
     const { id, parent } = fieldsIn(job.data);
     if (parent === undefined) return;
     const message = resultMessage(parent, outcomeOf(values, this.workflow, id!, job)!, Math.round(serverClock.now()));
-    const { proof } = (job.state === 'cancelled' ? JSON.parse(job.result ?? '{}') : {}) as Partial<RunFailure>;
+    const { proof } = failureOf(job);
     const parents = this.context.state(RunStores).of(parent.workflow);
     await parents.post(jobIdOf(parent.workflow, parent.id), { ...message, proof });
   }

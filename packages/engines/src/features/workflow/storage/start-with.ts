@@ -2,6 +2,7 @@
  * Delivers a signal with `startWith`, and starts a run if none is active. Each request may be repeated, and may race
  * with other senders or with the end of the run. So each pass of the loop reads the run's job again.
  */
+
 import { continuedJournal } from '@quorate/patterns/workflow';
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
@@ -22,6 +23,7 @@ import {
   messageKey,
   type Note,
   type Origin,
+  payloadOf,
   REQUESTED_AT,
   type RunData,
   runJob,
@@ -62,7 +64,7 @@ export async function signalOrStart(store: RunStore, sending: StartingSignal): P
   for (;;) {
     let job = await sending.job();
     const isUrgent = job === undefined && (await start(store, sending));
-    if (job !== undefined && (JSON.parse(job.data) as RunData).parent !== undefined) return 'ended';
+    if (job !== undefined && payloadOf(job).parent !== undefined) return 'ended';
     if (job === undefined || !isFinished(job)) {
       const posted = await store.signal(jobId, signal, limits, { isUrgent });
       if (posted !== 'ended') return posted;
@@ -91,7 +93,7 @@ async function waitBehind(
   sending: StartingSignal,
 ): Promise<'stored' | 'full' | 'expired' | 'changed'> {
   const { signal, limits } = sending;
-  const data = JSON.parse(job.data) as RunData;
+  const data = payloadOf(job);
   const isRepeat = isKeyed(signal) && (await store.firstSignals.find(job.id, signal)) !== undefined;
   if (isRepeat && !(await readSignals(store, job, data)).unread.some(({ start }) => start !== undefined))
     return 'stored';
@@ -149,7 +151,7 @@ async function replace(
   code: StartingSignal['code'],
   origin?: Origin,
 ): Promise<boolean> {
-  const data = JSON.parse(job.data) as RunData;
+  const data = payloadOf(job);
   const { journal, inbox, received, unread, events } = await readSignals(store, job, data);
   if ((await store.payload(job.id)) !== job.data) return false;
   const known = [...received, ...unread];

@@ -20,10 +20,11 @@ import {
   type Outcome,
   type Parent,
   type Proof,
-  type RunData,
+  payloadOf,
   resultMessage,
   runJob,
 } from '../../storage/format/run.ts';
+import { lacksToken } from '../../storage/format/versions.ts';
 import { type RunStore, RunStores } from '../../storage/run-store.ts';
 import type { ChildSpec } from '../function/workflow-scope.ts';
 import type { ClaimedRun, Journal } from '../journal/journal.ts';
@@ -164,7 +165,7 @@ export class Children {
    * Always true for a run without a token (storage format 1), because its journal does not record those requests.
    */
   #mayExist({ call, workflow }: Child): boolean {
-    return this.#run.data.token === undefined || this.#run.journal.hasAnnounced(workflow, this.#idOf(call));
+    return lacksToken(this.#run.data) || this.#run.journal.hasAnnounced(workflow, this.#idOf(call));
   }
 
   #jobOf({ call, spec, isCancelled }: NewChild, proof: Proof | undefined): NewQueueJob {
@@ -263,7 +264,7 @@ export class Children {
       error: { name: 'Error', code, message: `run ${id} of workflow ${workflow} ${what}` },
     });
     if (job === undefined) return failed('not-found', 'was deleted');
-    const { parent, token } = JSON.parse(job.data) as RunData;
+    const { parent, token } = payloadOf(job);
     const expected = childTokenOf(this.#run.data, call, this.#run.journal.epochOf(call));
     if (parent !== undefined && expected !== undefined && token !== expected)
       return failed('mismatch', 'is the child of an earlier run with the same id: use another id, or lower its keepMs');
@@ -290,7 +291,7 @@ export class Children {
     for (let { parent } = data; parent !== undefined;) {
       const [job] = (await this.#jobs(parent.workflow, [jobIdOf(parent.workflow, parent.id)])).values();
       if (job === undefined || job.state === 'completed' || job.state === 'cancelled') break;
-      const ancestor = JSON.parse(job.data) as RunData;
+      const ancestor = payloadOf(job);
       if (ancestor.isOrdered) holders.set(`${parent.workflow}/${job.key}`, parent.id);
       parent = ancestor.parent;
     }

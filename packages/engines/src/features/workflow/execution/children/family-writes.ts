@@ -6,12 +6,14 @@
  * checkpoint to its own journal, and then reads the write back. If the sender finds the write, no failover can lose the
  * write and keep the checkpoint. See docs/internals/workflows.md#parents-and-children.
  */
+
 import type { NewQueueJob, QueueOutcome, StoredQueueJob } from '../../../../ports/queue-store.ts';
 import type { EngineError } from '../../../../runtime/errors/engine-error.ts';
 import { clampDuration } from '../../../../runtime/validation/arguments.ts';
 import { isCancelled, redriveChild } from '../../control/redrive.ts';
-import { failureText, isFinished, type RunFailure } from '../../storage/format/outcome.ts';
-import { abortError, cancelMessage, type Message, type Proof, type RunData } from '../../storage/format/run.ts';
+import { failureOf, failureText, isFinished } from '../../storage/format/outcome.ts';
+import { abortError, cancelMessage, type Message, type Proof, payloadOf } from '../../storage/format/run.ts';
+import { lacksToken } from '../../storage/format/versions.ts';
 import { isLost, isProven, ParentChecks } from '../../storage/proofs.ts';
 import type { RunStore } from '../../storage/run-store.ts';
 import type { ClaimedRun, Journal } from '../journal/journal.ts';
@@ -90,7 +92,7 @@ export async function add(run: Run, store: RunStore, { jobs, retried, proof }: A
         deleted ??= deletedChildren(run, seen);
         return (await deleted).has(job.id);
       }
-      const theirs = stored.data === job.data ? proof : (JSON.parse(stored.data) as RunData).parent?.proof;
+      const theirs = stored.data === job.data ? proof : payloadOf(stored).parent?.proof;
       if (theirs !== undefined && isOwn(run, stored, job)) {
         if (!checks.has(theirs.digest)) checks.set(theirs.digest, verify(run, theirs));
         if (!(await checks.get(theirs.digest))) {
@@ -184,7 +186,7 @@ export function orphanOutcome({ definition: { context, name }, id }: Run): Queue
  */
 export async function revive({ journal }: Run, store: RunStore, job: StoredQueueJob | undefined): Promise<boolean> {
   if (job?.state !== 'cancelled') return false;
-  const { proof } = JSON.parse(job.result ?? '{}') as Partial<RunFailure>;
+  const { proof } = failureOf(job);
   if (proof === undefined || !(await journal.persist(() => isLost(store.context, proof)))) return false;
   await journal.persist(() => reopen(store, job, job.data));
   return true;
@@ -192,10 +194,10 @@ export async function revive({ journal }: Run, store: RunStore, job: StoredQueue
 
 function isOwn(run: Run, stored: StoredQueueJob, job: NewQueueJob): boolean {
   if (stored.data === job.data) return true;
-  const { token, parent } = JSON.parse(stored.data) as RunData;
+  const { token, parent } = payloadOf(stored);
   // A child's token normally derives from its parent's, so equal tokens identify this run's child. A parent without a
   // token gives its children random ones, so any run that has a parent counts as its child.
-  return run.data.token === undefined ? parent !== undefined : token === (JSON.parse(job.data) as RunData).token;
+  return lacksToken(run.data) ? parent !== undefined : token === payloadOf(job).token;
 }
 
 /**
@@ -209,7 +211,7 @@ async function retry(
   job: NewQueueJob,
 ): Promise<boolean> {
   if (stored === undefined || !isOwn(run, stored, job)) return false;
-  if (((JSON.parse(stored.data) as RunData).parent?.redrive ?? 0) >= run.data.redrive!.epoch) return false;
+  if ((payloadOf(stored).parent?.redrive ?? 0) >= run.data.redrive!.epoch) return false;
   if (stored.state === 'cancelled') return redriveChild(store, stored, job.data, run.data.redrive!).then(() => true);
   if (stored.state !== 'running') return false;
   // A child sends its result before its job finishes, so a running job may be about to fail. Wait for its end.
@@ -224,14 +226,14 @@ const verify = ({ journal, definition }: Run, proof: Proof): Promise<boolean> =>
   journal.persist(() => isProven(definition.context, proof));
 
 const reopen = (store: RunStore, { id, data: before }: StoredQueueJob, data: string): Promise<boolean> =>
-  store.request(() => store.port.reopen(store.queue, { id, before, data, version: JSON.parse(data).version }));
+  store.request(() => store.port.reopen(store.queue, { id, before, data, version: payloadOf({ data }).version }));
 
 /**
  * Cancels an orphaned child, and reopens its job with the payload of `job`. An orphan that has never been claimed ends
  * immediately. Any other orphan ends only when a worker executes it. Returns false if the orphan has not ended yet.
  */
 async function replace(store: RunStore, stored: StoredQueueJob, job: NewQueueJob, lost: Proof): Promise<boolean> {
-  const { id, redrive } = JSON.parse(stored.data) as RunData;
+  const { id, redrive } = payloadOf(stored);
   if (!isFinished(stored)) {
     // Another worker may have replaced the orphan already. The cancellation carries the orphan's proof, `lost`, so that
     // it cannot cancel the replacement.

@@ -24,6 +24,7 @@ import { randomId } from '../../../../runtime/random-id.ts';
 import { checkName } from '../../../../runtime/validation/arguments.ts';
 import type { WorkflowFunction } from '../../definition/scope.ts';
 import { type Entry, type Outcome, storable } from '../../storage/format/run.ts';
+import { delayedAwaits, servedEarliestReceive } from '../../storage/format/versions.ts';
 import { checkPromise, countAwait, follow, followMember } from '../promises/call-promises.ts';
 import { withRaces, wrapRaces } from '../promises/race-watch.ts';
 import { markThrown, PromiseOwner, watchPromises } from '../promises/rejections.ts';
@@ -189,8 +190,8 @@ export class FunctionHost implements ScopeTarget {
   start(run: WorkflowFunction<never, unknown, unknown>, opening: Opening): Promise<void> {
     const { format, acceptsNewOrder, hasCrashed, id, input, seed } = opening;
     this.#seed = seed;
-    if (format < 3 && !acceptsNewOrder) this.kernel.orderAdvice = RECEIVE_ADVICE;
-    if (format === 2 && !acceptsNewOrder)
+    if (servedEarliestReceive(format) && !acceptsNewOrder) this.kernel.orderAdvice = RECEIVE_ADVICE;
+    if (delayedAwaits(format) && !acceptsNewOrder)
       this.#order = new CallOrder(this.kernel, !this.kernel.isReplaying && !hasCrashed);
     return this.#turn(() => {
       new Promise((resolve) => resolve(withRaces(this.#races, () => run(scopeOf(id, this), input as never))))

@@ -7,7 +7,7 @@
 import { fingerprintOf } from '../../../../runtime/fingerprint.ts';
 import { contentFingerprint, FINGERPRINT_LENGTH } from '../../../../runtime/identity.ts';
 import type { Values } from '../../../../runtime/values/values.ts';
-import { type Message, messageKey, type Restart, type RunData, type Signal } from './run.ts';
+import { type Message, messageKey, payloadOf, type Restart, type RunData, type Signal } from './run.ts';
 
 /** The most signals with a `dedupeKey` that a run remembers across restarts, to detect duplicates. */
 const KEYED_MAX = 1000;
@@ -23,7 +23,7 @@ type Generation = Pick<RunData, 'restart' | 'redrive'>;
 
 /** Returns the positions at which a run's journal and inbox begin. Both are 0 unless the run has restarted. */
 export function listStartsOf(job: { readonly data: string }): { readonly journal: number; readonly inbox: number } {
-  return (JSON.parse(job.data) as Generation | null)?.restart ?? { journal: 0, inbox: 0 };
+  return payloadOf(job).restart ?? { journal: 0, inbox: 0 };
 }
 
 export const nextEpochOf = ({ restart, redrive }: Generation): number => (redrive?.epoch ?? restart?.epoch ?? 0) + 1;

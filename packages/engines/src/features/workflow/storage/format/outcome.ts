@@ -52,8 +52,14 @@ export const stuckText = (why: string, error: ErrorDetails | undefined): string 
 export const stuckOf = (text: string | undefined): { stuck: string | undefined; error?: ErrorDetails } =>
   text?.startsWith('{"stuck":') ? JSON.parse(text) : { stuck: text };
 
-export function stateOf({ state, result }: Pick<StoredQueueJob, 'state' | 'result'>): WorkflowRunState {
-  if (state === 'cancelled') return (JSON.parse(result ?? '{}') as Partial<RunFailure>).state ?? 'terminated';
+type Ended = Pick<StoredQueueJob, 'state' | 'result'>;
+
+/** Reads the failure of a run without decoding its error. It has no fields unless the run has failed or was cancelled. */
+export const failureOf = ({ state, result }: Ended): Partial<RunFailure> =>
+  state === 'cancelled' ? JSON.parse(result ?? '{}') : {};
+
+export function stateOf({ state, result }: Ended): WorkflowRunState {
+  if (state === 'cancelled') return failureOf({ state, result }).state ?? 'terminated';
   return (
     { waiting: 'queued', delayed: 'waiting', running: 'running', dead: 'stuck', completed: 'completed' } as const
   )[state];
@@ -72,6 +78,6 @@ export function outcomeOf(
 ): Outcome | undefined {
   if (state === 'completed') return { kind: 'done', value: values[reading](result) };
   if (state !== 'cancelled') return undefined;
-  const { error } = values.unpack<Partial<RunFailure>>(JSON.parse(result ?? '{}'), ['error'], reading);
+  const { error } = values.unpack(failureOf({ state, result }), ['error'], reading);
   return { kind: 'failed', error: error === undefined ? abortError('terminated', workflow, id) : readableError(error) };
 }

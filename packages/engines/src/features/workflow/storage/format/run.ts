@@ -27,9 +27,7 @@ import { VALUE_MAX_BYTES as JOB_MAX_BYTES, newJob } from '../../../queue-jobs/ne
 import { DEFAULT_LIMITS, type RunLimits } from '../../definition/options.ts';
 import type { EventNotice, RememberedEvents, SearchNote } from './events.ts';
 import { checkTags, termsOf } from './terms.ts';
-
-/** The storage format version of new runs. A worker does not execute a run whose format version is higher. */
-export const FORMAT = 3;
+import { FORMAT, lacksToken } from './versions.ts';
 
 /**
  * The placeholder version of a run that was started by a process without the workflow's code. Any worker may claim such
@@ -347,8 +345,9 @@ export function keyOf(workflow: string, id: string, { name, occurrence }: Workfl
 /**
  * The idempotency key of a step or a compensation: 32 hexadecimal digits, or a readable path if the run has format 1.
  */
-export function stepKeyOf(workflow: string, { id, token }: RunData, call: WorkflowCallId, epoch: number = 0): string {
-  if (token === undefined) return `${keyOf(workflow, id, call, epoch)}${call.type === 'compensation' ? '~undo' : ''}`;
+export function stepKeyOf(workflow: string, run: RunData, call: WorkflowCallId, epoch: number = 0): string {
+  const { id, token } = run;
+  if (lacksToken(run)) return `${keyOf(workflow, id, call, epoch)}${call.type === 'compensation' ? '~undo' : ''}`;
   return fingerprintOf([JSON.stringify([token, workflowCallKey(call), ...(epoch === 0 ? [] : [epoch])])]).slice(0, 32);
 }
 
@@ -370,12 +369,35 @@ export const storableInput = (what: string, value: unknown): unknown =>
 export const storable = (what: string, value: unknown): unknown =>
   storedCopy(what, value, { maxBytes: VALUE_MAX_BYTES, dropsMethods: true });
 
+/** A {@link RunData} as it is stored. If a codec has encoded the input, it is in `$input` instead of `input`. */
+export interface RunPayload extends RunData {
+  readonly $input?: unknown;
+}
+
 /** Reads the payload of a run without decoding its input. */
-export const fieldsIn = (payload: string = '{}'): Partial<Omit<RunData, 'input'>> => JSON.parse(payload) ?? {};
+export const payloadOf = (job: { readonly data: string }): RunPayload => JSON.parse(job.data) ?? {};
+
+/** Like `payloadOf`, for the payload of a job that may be missing or may not be a run. */
+export const fieldsIn = (payload: string = '{}'): Partial<RunPayload> => payloadOf({ data: payload });
+
+/** Whether a payload is that of a run. A job that another program has added to the workflow's queue may be none. */
+export const isRun = (fields: Partial<RunPayload>): fields is RunPayload => typeof fields.format === 'number';
+
+/** Returns the id that the run of a job was started with, or the job's own id if it is not a run. */
+export const runIdOf = (job: { readonly id: string; readonly data: string }): string => fieldsIn(job.data).id ?? job.id;
+
+/**
+ * Returns when a run was started. A run that a `startWith` signal has begun reuses the job of the finished one, so the
+ * job's `addedAtMs` is then too early.
+ */
+export const startedAtMsOf = (
+  { addedAtMs }: { readonly addedAtMs: number },
+  { origin }: Pick<RunData, 'origin'>,
+): number => Math.max(addedAtMs, origin?.atMs ?? 0);
 
 /** The inverse of `runJob`. Fields are missing if the job is not a run. */
 export const runDataOf = (values: Values, job: { readonly data: string }, reading: Reading): Partial<RunData> =>
-  values.unpack(JSON.parse(job.data) ?? {}, ['input'], reading);
+  values.unpack(fieldsIn(job.data), ['input'], reading);
 
 export const abortError = (code: 'cancelled' | 'terminated', workflow: string, id: string): ErrorDetails => ({
   name: 'AbortError',
