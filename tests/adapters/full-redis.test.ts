@@ -5,7 +5,7 @@ import { redis } from '@quorate/engines/redis';
 import { Redis } from 'ioredis';
 import { SessionStore } from 'quorate/adapters/express-session';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { RedisServer, redisPrograms } from '../peers/engines/servers/redis-server.fixture.ts';
+import { RedisServer, redisPrograms } from '../servers/redis-server.fixture.ts';
 
 const [program] = redisPrograms();
 if (program === undefined)

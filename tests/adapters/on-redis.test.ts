@@ -13,7 +13,7 @@ import { socketIoAdapter } from 'quorate/adapters/socket.io';
 import { Server } from 'socket.io';
 import { io as connect } from 'socket.io-client';
 import * as vitest from 'vitest';
-import { RedisServer, redisPrograms } from '../peers/engines/servers/redis-server.fixture.ts';
+import { RedisServer, redisPrograms } from '../servers/redis-server.fixture.ts';
 
 const { afterAll, beforeAll, describe, expect, test } = vitest;
 const PATIENTLY = { timeout: 30_000 };

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, onTestFinished, test } from 'vitest';
-import { PostgresServer, postgresPrograms } from '../peers/engines/servers/postgres-server.fixture.ts';
-import { RedisServer, redisPrograms } from '../peers/engines/servers/redis-server.fixture.ts';
+import { PostgresServer, postgresPrograms } from '../servers/postgres-server.fixture.ts';
+import { RedisServer, redisPrograms } from '../servers/redis-server.fixture.ts';
 import { expectToOpen, unpack } from './samples.fixture.ts';
 
 const RELEASES = [

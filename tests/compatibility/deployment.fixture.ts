@@ -8,10 +8,10 @@ import { promisify } from 'node:util';
 import { createConnection } from 'mysql2/promise';
 import { expect, onTestFinished, vi } from 'vitest';
 import { ProcessCluster } from '../chaos/process-cluster.ts';
-import { mysqlOrSkipped } from '../peers/engines/servers/installed.fixture.ts';
-import { MysqlServer } from '../peers/engines/servers/mysql-server.fixture.ts';
-import { PostgresServer, postgresPrograms } from '../peers/engines/servers/postgres-server.fixture.ts';
-import { RedisServer, redisPrograms } from '../peers/engines/servers/redis-server.fixture.ts';
+import { mysqlOrSkipped } from '../servers/installed.fixture.ts';
+import { MysqlServer } from '../servers/mysql-server.fixture.ts';
+import { PostgresServer, postgresPrograms } from '../servers/postgres-server.fixture.ts';
+import { RedisServer, redisPrograms } from '../servers/redis-server.fixture.ts';
 
 export const CHECKOUT: string = join(import.meta.dirname, '../..');
 /** The calls that a process makes on every backend. */

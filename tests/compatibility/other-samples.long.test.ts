@@ -1,8 +1,8 @@
 /** The samples that the integration tier has no time for. */
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../free-ports.ts';
-import { MysqlServer, mysqlPrograms } from '../peers/engines/servers/mysql-server.fixture.ts';
-import { RedisServer, redisPrograms } from '../peers/engines/servers/redis-server.fixture.ts';
+import { MysqlServer, mysqlPrograms } from '../servers/mysql-server.fixture.ts';
+import { RedisServer, redisPrograms } from '../servers/redis-server.fixture.ts';
 import { expectToOpen, isolatedNode, unpack } from './samples.fixture.ts';
 
 const RELEASES = ['07bd7404', 'e23f4470', 'd15eb16a'];

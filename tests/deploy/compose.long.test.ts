@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, onTestFailed, onTestFinished, test } from 'vitest';
 import { Network } from '../chaos/shared-data/network.ts';
-import { program } from '../peers/own-server.fixture.ts';
+import { program } from '../servers/own-server.fixture.ts';
 import { type Container, ContainerHost, IMAGE, ROOT } from './containers.fixture.ts';
 
 interface Service {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, describe, expect, onTestFailed, onTestFinished, test } from 'vitest';
 import { Network } from '../chaos/shared-data/network.ts';
-import { type ApiResponse, KUBE_APISERVER, KubeApiServer } from '../peers/etcd/clients/kube-apiserver.fixture.ts';
+import { type ApiResponse, KUBE_APISERVER, KubeApiServer } from '../gateways/etcd/clients/kube-apiserver.fixture.ts';
 import { ContainerHost, deployFile, ROOT } from './containers.fixture.ts';
 import { type KubeObject, NAMESPACE, POLL, Pod, workloadOf } from './pods.fixture.ts';
 

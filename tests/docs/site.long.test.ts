@@ -6,7 +6,7 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { program } from '../peers/own-server.fixture.ts';
+import { program } from '../servers/own-server.fixture.ts';
 
 const SITE = fileURLToPath(new URL('../../tools/docs/site', import.meta.url));
 const HTML = join(SITE, 'dist/html');

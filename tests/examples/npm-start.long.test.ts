@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 import { chromium } from 'playwright-core';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { freePorts, isFree } from '../free-ports.ts';
-import { program } from '../peers/own-server.fixture.ts';
+import { program } from '../servers/own-server.fixture.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const WAIT = { timeout: 120_000, interval: 200 };

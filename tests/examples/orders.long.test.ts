@@ -1,6 +1,6 @@
 import { describe, onTestFinished, test } from 'vitest';
 import { ProcessCluster } from '../chaos/process-cluster.ts';
-import { PostgresServer, postgresPrograms } from '../peers/engines/servers/postgres-server.fixture.ts';
+import { PostgresServer, postgresPrograms } from '../servers/postgres-server.fixture.ts';
 import { expectOrdersToSurviveACrash } from './orders.fixture.ts';
 
 const programs = postgresPrograms();

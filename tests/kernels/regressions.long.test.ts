@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { changeOf, runChanged } from '../system/mutants/mutant-runner.ts';
+import { changeOf, runChanged } from '../simulation/mutants/mutant-runner.ts';
 import { regressions } from './regressions.ts';
 
 const PROGRAM = `

@@ -6,8 +6,8 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { type RunningNode, startNode } from 'quorate';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { KafkaCluster, kcat, newerLibrary } from '../../tests/peers/engines/servers/kafka-cluster.fixture.ts';
-import { PostgresServer, postgresPrograms } from '../../tests/peers/engines/servers/postgres-server.fixture.ts';
+import { KafkaCluster, kcat, newerLibrary } from '../../tests/servers/kafka-cluster.fixture.ts';
+import { PostgresServer, postgresPrograms } from '../../tests/servers/postgres-server.fixture.ts';
 import { openRepo } from '../check/repo.js';
 import { examplesIn, examplesOf, moduleOf } from './readme-examples.js';
 

@@ -4,11 +4,11 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 /** Path prefixes of the slowest test files, slowest first. */
 const SLOW = [
   'packages/engines/src/features/workflow/generated',
-  'tests/packages/install',
-  'tests/peers/engines',
+  'tests/packaging/install',
+  'tests/backends',
   'tests/chaos',
   'tests/kernels',
-  'tests/system',
+  'tests/simulation',
   'tests/',
 ];
 

@@ -4,7 +4,8 @@ export const TIERS = ['unit', 'integration', 'long'] as const;
 export type Tier = (typeof TIERS)[number];
 
 /** Folders whose tests all need real servers, real processes under faults, a browser or a package registry. */
-const INTEGRATION_FOLDERS = /^tests\/(adapters|chaos|compatibility|examples|lab|packages|peers|sqlite)\//;
+const INTEGRATION_FOLDERS =
+  /^tests\/(adapters|backends|chaos|compatibility|examples|gateways|packaging|services|web-pages)\//;
 
 /** Simulated clusters and exhaustive checks of production code. They need no server, but each takes seconds. */
 const LARGER_SIMULATIONS = [
@@ -32,7 +33,7 @@ export function tierOf(path: string): Tier {
 }
 
 /** Files that run again in the long tier, with more seeds or with every server and driver. */
-const SCALED = [/\.sim\.test\.ts$/, /^tests\/peers\/engines\/(mysql|postgres|redis)\/\1\.test\.ts$/];
+const SCALED = [/\.sim\.test\.ts$/, /^tests\/backends\/(mysql|postgres|redis)\/\1\.test\.ts$/];
 
 /** Whether a run of `tier` includes the file. */
 export function runsIn(tier: Tier, path: string): boolean {

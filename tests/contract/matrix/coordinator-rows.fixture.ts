@@ -46,7 +46,7 @@ import {
 } from './work-checks.fixture.ts';
 
 const CONFORMANCE = 'packages/engines/src/conformance';
-const PEERS = 'tests/peers/engines';
+const BACKENDS = 'tests/backends';
 
 const LISTS: Row = { ...READS, namespaces: 'It lists every name of its coordinator, which is the namespace.' };
 const declares = (feature: string): Cell => [inContract(feature, 'conflicts'), inContract(feature, 'hotReload')];
@@ -78,7 +78,7 @@ const COORDINATOR: Rows = {
   'Coordinator.transaction': {
     ...LOCAL,
     outcomes: testedIn(
-      'tests/sqlite/transactions.test.ts',
+      'tests/backends/sqlite/transactions.test.ts',
       'a callback that is asynchronous, or ends its transaction, is refused',
     ),
   },
@@ -225,24 +225,27 @@ const FUNCTIONS: Rows = {
   memory: taking((options) => memory(options), { namespaces: 'Each call returns a backend of its own.' }),
   sqlite: taking((options) => sqlite('unused.db', options), { namespaces: ONE_DATABASE }),
   mysql: taking((options) => mysql({ query: async () => [[], []] }, options), {
-    namespaces: testedIn(`${PEERS}/mysql/mysql.test.ts`, 'in a transaction of another database or server'),
+    namespaces: testedIn(`${BACKENDS}/mysql/mysql.test.ts`, 'in a transaction of another database or server'),
   }),
   postgres: taking((options) => postgres({ query: async () => ({ rows: [], rowCount: 0 }) }, options), {
     namespaces: ['whose search_path leads to a tenant', 'of another database or server', 'only in a later schema'].map(
-      (title) => testedIn(`${PEERS}/postgres/unsafe-clients.test.ts`, title),
+      (title) => testedIn(`${BACKENDS}/postgres/unsafe-clients.test.ts`, title),
     ),
   }),
   redis: taking((options) => redis({ call: async () => undefined }, options), {
-    namespaces: testedIn(`${PEERS}/redis/namespaces.test.ts`, 'calls are refused while ioredis is in another database'),
+    namespaces: testedIn(
+      `${BACKENDS}/redis/namespaces.test.ts`,
+      'calls are refused while ioredis is in another database',
+    ),
   }),
   etcd: taking((options) => etcd(options), {
-    namespaces: testedIn(`${PEERS}/etcd.test.ts`, 'endpoints of two clusters are refused'),
+    namespaces: testedIn(`${BACKENDS}/etcd.test.ts`, 'endpoints of two clusters are refused'),
   }),
   consul: taking((options) => consul(options), {
-    namespaces: testedIn(`${PEERS}/consul.test.ts`, 'endpoints of two clusters are refused'),
+    namespaces: testedIn(`${BACKENDS}/consul.test.ts`, 'endpoints of two clusters are refused'),
   }),
   zookeeper: taking((options) => zookeeper(options), {
-    namespaces: testedIn(`${PEERS}/zookeeper.test.ts`, 'the servers of two ensembles are refused'),
+    namespaces: testedIn(`${BACKENDS}/zookeeper.test.ts`, 'the servers of two ensembles are refused'),
   }),
   quorate: taking((options) => quorate({} as never, options), {
     namespaces: testedIn(
@@ -251,7 +254,7 @@ const FUNCTIONS: Rows = {
     ),
   }),
   openBackend: taking((options) => openBackend('sqlite:unused.db', options), {
-    namespaces: testedIn(`${PEERS}/postgres/unsafe-clients.test.ts`, 'the schema in a URL separates applications'),
+    namespaces: testedIn(`${BACKENDS}/postgres/unsafe-clients.test.ts`, 'the schema in a URL separates applications'),
   }),
   limitFetch: taking((options, { limit }) => limitFetch(fetch, limit, options)),
   limitDispatch: taking((options, { limit }) => limitDispatch(limit, options)),

@@ -8,7 +8,7 @@ import { type Sandbox, sandbox } from '@quorate/engines/testing';
 import { type Cell, each, LOCAL, type Row, type Rows, testedIn } from './cells.fixture.ts';
 import { CONVERTS, taking } from './coordinator-rows.fixture.ts';
 
-const ON_SQLITE = 'tests/sqlite/command.test.ts';
+const ON_SQLITE = 'tests/backends/sqlite/command.test.ts';
 const USED_ID = testedIn(ON_SQLITE, 'refuses a used id, and lists and redrives dead letters by key');
 const PLAIN_TEXT: Cell = [
   testedIn(ON_SQLITE, 'stores no plain text beside a codec'),
@@ -19,7 +19,7 @@ const OF_METHOD = 'It calls the method of shared.admin with that purpose, whose 
 const LISTS: Row = {
   ...LOCAL,
   arguments: { instead: testedIn('tests/contract/matrix/command-line.integration.test.ts', 'refuses an unknown flag') },
-  namespaces: testedIn('tests/peers/engines/postgres/unsafe-clients.test.ts', 'the schema in a URL separates'),
+  namespaces: testedIn('tests/backends/postgres/unsafe-clients.test.ts', 'the schema in a URL separates'),
   callbacks: 'It runs no code of the application.',
   memory: 'It keeps the rows that it prints, and then exits.',
 };
@@ -55,7 +55,7 @@ const COMMAND_LINE: Rows = {
   ...each('cli:actors', 'delete drop', CHANGES),
 };
 
-const inSql = (title: string) => testedIn('tests/peers/engines/postgres/functions.test.ts', title);
+const inSql = (title: string) => testedIn('tests/backends/postgres/functions.test.ts', title);
 const BAD_INPUT = inSql('bad input is refused in SQL');
 const SQL_FUNCTION: Row = {
   ...LOCAL,

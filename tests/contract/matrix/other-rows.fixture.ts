@@ -81,10 +81,7 @@ const ACTORS: Rows = {
 const PASSED_ON = "It sends one request, and passes on that request's outcome.";
 const CRDT: Row = {
   ...LOCAL,
-  values: testedIn(
-    'tests/peers/engines/codec.test.ts',
-    'stores, presence and channels on Redis are encoded or refused',
-  ),
+  values: testedIn('tests/backends/codec.test.ts', 'stores, presence and channels on Redis are encoded or refused'),
   outcomes: PASSED_ON,
 };
 const OPENS = 'store presence channel';

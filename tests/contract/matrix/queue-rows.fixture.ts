@@ -26,7 +26,7 @@ import {
 } from './work-checks.fixture.ts';
 
 const CONFORMANCE = 'packages/engines/src/conformance';
-export const SMALL_HEAP = testedIn('tests/sqlite/small-heap.long.test.ts', 'pending calls stay within a heap');
+export const SMALL_HEAP = testedIn('tests/backends/sqlite/small-heap.long.test.ts', 'pending calls stay within a heap');
 const DEBOUNCE = { dedupeKey: 'product', debounce: true };
 
 /** The row of a method that runs the application's handler in the background. */
@@ -122,7 +122,7 @@ const QUEUES: Rows = {
     ...LOCAL,
     values: carriedBy('job results'),
     outcomes: testedIn(
-      'tests/sqlite/transactions.test.ts',
+      'tests/backends/sqlite/transactions.test.ts',
       'a callback that is asynchronous, or ends its transaction, is refused',
     ),
   },

@@ -1,4 +1,4 @@
-/** The sandbox accepts what production accepts. tests/packages/orms.long.test.ts runs the ORMs themselves in it. */
+/** The sandbox accepts what production accepts. tests/packaging/orms.long.test.ts runs the ORMs themselves in it. */
 import { PGlite } from '@electric-sql/pglite';
 import type { Coordinator } from '@quorate/engines';
 import { toKysely } from '@quorate/engines/orms';

@@ -346,7 +346,7 @@ describe('sizes', () => {
       ...files(1, src, '.md'),
     }));
   test.each(['.test.ts', '.fixture.ts'])('counts the %s files of a folder only outside the packages', (extension) =>
-    shows(sizes, files(26, 'tests/peers', extension), 'tests/peers:0 26 files', files(26, src, extension)),
+    shows(sizes, files(26, 'tests/gateways', extension), 'tests/gateways:0 26 files', files(26, src, extension)),
   );
   test('reports a file over 1 MiB', () =>
     shows(sizes, { 'a.bin': 'x'.repeat((1 << 20) + 1) }, '1048577 bytes', { 'a.bin': 'x'.repeat(1 << 20) }));

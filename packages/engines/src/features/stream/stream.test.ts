@@ -1,4 +1,4 @@
-/** The feature in virtual time. The failures that need a real database are in `tests/peers/engines/streams.test.ts`. */
+/** The feature in virtual time. The failures that need a real database are in `tests/backends/streams.test.ts`. */
 
 import type { Env } from '@quorate/env';
 import { kafkaPartitionOf } from '@quorate/patterns/partitioning';

@@ -1,8 +1,0 @@
-import { openBackend } from 'quorate/engines';
-import { describe } from 'vitest';
-import { describeDashboard, QUIET } from '../lab/features/suite.fixture.ts';
-import { newPath } from './database.fixture.ts';
-
-describe('the dashboard on SQLite', () => {
-  describeDashboard(() => openBackend(`sqlite:${newPath()}`, QUIET));
-});
