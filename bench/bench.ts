@@ -1,36 +1,18 @@
 /** Entry point of `npm run bench`. Most benchmarks compare Quorate with a peer measured in the same run. */
 
 import { parseArgs } from 'node:util';
-import { benchActors } from './actors/main.ts';
-import { benchBackends } from './backends/main.ts';
-import { benchCore } from './core/main.ts';
-import { benchDashboard } from './dashboard/main.ts';
-import { benchEmbedded } from './embedded/main.ts';
-import { benchEngines } from './engines/main.ts';
-import { benchGroups } from './groups/main.ts';
-import { benchImport } from './import/main.ts';
-import { benchKv } from './kv/main.ts';
-import { benchMembers } from './members/main.ts';
-import { benchPartitioning } from './partitioning/main.ts';
-import { IN_PROCESS_GROUPS } from './patterns/groups.ts';
-import { benchPatterns } from './patterns/main.ts';
-import { benchQueue } from './queue/main.ts';
-import { benchServices } from './services/main.ts';
-import { benchShuffleSharding } from './shuffle-sharding/main.ts';
-import { benchStore } from './store/main.ts';
-import { benchStreams } from './streams/main.ts';
-import { benchTls } from './tls/main.ts';
-import { benchWorkflows } from './workflows/main.ts';
+import { checkoutAt } from './checkout.ts';
 
 const print = (text: string): void => {
   process.stdout.write(`${text}\n`);
 };
 
-const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--keys N]
+const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--against DIR] [--keys N]
 
   actors             durable actors compared with PostgreSQL transactions, workerd and Effect Cluster
   backends           workflows, queues, streams and actors on every backend, compared with Restate and other peers
   core               a three-node Raft cluster compared with etcd (default)
+  cost               allocated bytes, promises and requests per operation; needs Redis or PostgreSQL
   dashboard          every page and search of the dashboard, with a million runs and jobs; needs PostgreSQL
   embedded           the in-process store compared with ioredis and a local Redis
   engines            locks, rate limits, the outbox and cron jobs compared with npm packages; needs Redis or PostgreSQL
@@ -58,6 +40,7 @@ const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--keys 
                for backends: runs, alone, after-pause, signal, late-signal, jobs, job-latency, events, event-batches,
                  event-latency, actors, small, large, loopback, 1ms, 10ms, postgres, redis, sqlite, cluster, mariadb,
                  restate, dbos, bee-queue, graphile-worker, redis-streams;
+               for cost: postgres, redis, and the rows of bench/cost/rows.ts, such as add, drain, run, lock;
                for import: postgres, redis, mysql, others;
                for core: writes;
                for services: proxy, fetch, dns, health;
@@ -65,6 +48,7 @@ const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--keys 
                for actors: calls, peers, pauses, memory;
                for kv: bank, hot, ycsb, latency, and on request load, disk;
                for engines: overhead, locks, limits, outbox, jobs)
+  --against DIR  also measure Quorate in another checkout, as "baseline" (cost)
   --keys N     number of keys (store; default: 1,000,000)`;
 
 interface Options {
@@ -73,6 +57,7 @@ interface Options {
   /** The value of `--runs`, or undefined for the benchmark's default. */
   readonly runs: number | undefined;
   readonly only: readonly string[];
+  readonly against: string | undefined;
   readonly keys: number | undefined;
 }
 
@@ -86,13 +71,15 @@ function readOptions(): Options | undefined {
         short: { type: 'boolean', default: false },
         runs: { type: 'string' },
         only: { type: 'string' },
+        against: { type: 'string' },
         keys: { type: 'string' },
       },
     });
     const [name = 'core', ...more] = positionals;
     if (more.length > 0) throw new Error(`expected one benchmark name, got ${positionals.join(', ')}`);
     const [runs, keys] = [countIn('--runs', values.runs), countIn('--keys', values.keys)];
-    if (!values.help) return { name, short: values.short, runs, keys, only: values.only?.split(',') ?? [] };
+    const against = values.against === undefined ? undefined : checkoutAt(values.against);
+    if (!values.help) return { name, short: values.short, runs, against, keys, only: values.only?.split(',') ?? [] };
     print(HELP);
   } catch (error) {
     print(`bench: ${(error as Error).message}\n\n${HELP}`);
@@ -108,14 +95,14 @@ function countIn(option: string, text: string | undefined): number | undefined {
   throw new Error(`${option} must be a positive integer, got ${text}`);
 }
 
-/** Runs the named benchmark and returns the exit status. */
-async function bench({ name, short, runs: asked, only, keys }: Options): Promise<number> {
+/** Runs the named benchmark and returns the exit status. Only its own modules and peers are loaded. */
+async function bench({ name, short, runs: asked, only, against, keys }: Options): Promise<number> {
   const runs = asked ?? (short ? 1 : 5);
   switch (name) {
     case 'actors':
-      return benchActors({ runs, short }, only, print);
+      return (await import('./actors/main.ts')).benchActors({ runs, short }, only, print);
     case 'backends':
-      return benchBackends({ runs: asked ?? (short ? 1 : 3), short, only }, print);
+      return (await import('./backends/main.ts')).benchBackends({ runs: asked ?? (short ? 1 : 3), short, only }, print);
     case 'core': {
       const size = short
         ? { seconds: 1, gapRounds: 1, watchers: 100, fillKeys: 10_000, pageKeys: [10_000], checkPerf: false }
@@ -127,14 +114,22 @@ async function bench({ name, short, runs: asked, only, keys }: Options): Promise
             pageKeys: [10_000, 100_000, 1_000_000],
             checkPerf: true,
           };
-      return benchCore({ runs, only, ...size }, print);
+      return (await import('./core/main.ts')).benchCore({ runs, only, ...size }, print);
     }
+    case 'cost':
+      return (await import('./cost/main.ts')).benchCost({ short, only, against }, print);
     case 'dashboard':
-      return benchDashboard({ runs, size: short ? 10_000 : 1_000_000, minutes: short ? 120 : 2880 }, print);
+      return (await import('./dashboard/main.ts')).benchDashboard(
+        { runs, size: short ? 10_000 : 1_000_000, minutes: short ? 120 : 2880 },
+        print,
+      );
     case 'embedded':
-      return benchEmbedded({ runs, ...(short ? { keys: 1000, forMs: 200 } : { keys: 10_000, forMs: 1000 }) }, print);
+      return (await import('./embedded/main.ts')).benchEmbedded(
+        { runs, ...(short ? { keys: 1000, forMs: 200 } : { keys: 10_000, forMs: 1000 }) },
+        print,
+      );
     case 'engines':
-      return benchEngines(
+      return (await import('./engines/main.ts')).benchEngines(
         {
           runs,
           only,
@@ -144,51 +139,58 @@ async function bench({ name, short, runs: asked, only, keys }: Options): Promise
         print,
       );
     case 'groups':
-      return benchGroups({ runs, seconds: short ? 2 : 5 }, print);
+      return (await import('./groups/main.ts')).benchGroups({ runs, seconds: short ? 2 : 5 }, print);
     case 'import':
-      return benchImport({ runs: asked ?? (short ? 1 : 11), only }, print);
+      return (await import('./import/main.ts')).benchImport({ runs: asked ?? (short ? 1 : 11), only }, print);
     case 'kv':
-      return benchKv({ runs, short, only }, print);
+      return (await import('./kv/main.ts')).benchKv({ runs, short, only }, print);
     case 'members':
-      return benchMembers(
+      return (await import('./members/main.ts')).benchMembers(
         short ? { sizes: [100], busy: 50, deaths: 3 } : { sizes: [10, 100, 1000], busy: 100, deaths: 5 },
         print,
       );
     case 'partitioning':
-      return benchPartitioning(
+      return (await import('./partitioning/main.ts')).benchPartitioning(
         short ? { runs, keys: 100_000, nodes: [10] } : { runs, keys: 1_000_000, nodes: [10, 100] },
         print,
       );
     case 'patterns':
     case 'in-process': {
+      const { IN_PROCESS_GROUPS } = await import('./patterns/groups.ts');
       const effort = short
         ? { warmUpMs: 200, rounds: asked ?? 3, roundMs: 15 }
         : { warmUpMs: 500, rounds: asked ?? 9, roundMs: 60 };
-      return benchPatterns({ effort, only, ...(name === 'in-process' ? { groups: IN_PROCESS_GROUPS } : {}) }, print);
+      return (await import('./patterns/main.ts')).benchPatterns(
+        { effort, only, ...(name === 'in-process' ? { groups: IN_PROCESS_GROUPS } : {}) },
+        print,
+      );
     }
     case 'services':
-      return benchServices({ runs, short }, only, print);
+      return (await import('./services/main.ts')).benchServices({ runs, short }, only, print);
     case 'queue':
-      return benchQueue({ runs, short, only }, print);
+      return (await import('./queue/main.ts')).benchQueue({ runs, short, only }, print);
     case 'streams':
-      return benchStreams({ runs: asked ?? (short ? 1 : 3), short, only }, print);
+      return (await import('./streams/main.ts')).benchStreams({ runs: asked ?? (short ? 1 : 3), short, only }, print);
     case 'shuffle-sharding': {
       const size = short
         ? { hands: 1_000, pairs: 50_000, customers: 300 }
         : { hands: 20_000, pairs: 1_000_000, customers: 10_000 };
-      return benchShuffleSharding(size, print);
+      return (await import('./shuffle-sharding/main.ts')).benchShuffleSharding(size, print);
     }
     case 'store':
-      return benchStore(
+      return (await import('./store/main.ts')).benchStore(
         short
           ? { runs, keys: keys ?? 10_000, forMs: 300, more: 0, only }
           : { runs, keys: keys ?? 1_000_000, forMs: 2000, more: 4, only },
         print,
       );
     case 'tls':
-      return benchTls({ runs, seconds: short ? 0.3 : 2 }, print);
+      return (await import('./tls/main.ts')).benchTls({ runs, seconds: short ? 0.3 : 2 }, print);
     case 'workflows':
-      return benchWorkflows({ runs: asked ?? (short ? 1 : 3), short, only }, print);
+      return (await import('./workflows/main.ts')).benchWorkflows(
+        { runs: asked ?? (short ? 1 : 3), short, only },
+        print,
+      );
     default:
       print(`bench: unknown benchmark ${name}\n\n${HELP}`);
       return 2;

@@ -9,8 +9,9 @@ type Functions = Record<string, (...parameters: never[]) => unknown>;
 export class Remote<Served extends Functions> {
   readonly #child: ChildProcess;
 
-  constructor(program: URL) {
-    this.#child = killOnExit(fork(program, { execArgv: [...process.execArgv, '--expose-gc'] }));
+  /** @param flags Further options for Node.js and V8. */
+  constructor(program: URL, flags: readonly string[] = []) {
+    this.#child = killOnExit(fork(program, { execArgv: [...process.execArgv, '--expose-gc', ...flags] }));
     this.#child.once('exit', (code) => {
       if (code !== 0) throw new Error(`a contender's process exited with code ${code}`);
     });

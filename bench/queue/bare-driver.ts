@@ -7,7 +7,8 @@ import { Redis } from 'ioredis';
 import pg from 'pg';
 import { postgres } from 'quorate/engines/postgres';
 import { redis } from 'quorate/engines/redis';
-import { type Address, type Contender, postgresConfig } from './contenders.ts';
+import type { Contender } from './contenders.ts';
+import { type Address, postgresConfig } from './site.ts';
 import { perSecond, type Rig } from './workloads.ts';
 
 interface Replay {

@@ -11,14 +11,7 @@ import { postgres } from 'quorate/engines/postgres';
 import { quorate } from 'quorate/engines/quorate';
 import { redis } from 'quorate/engines/redis';
 import { openBeeQueue } from './bee-queue.ts';
-
-export type ServerKind = 'Redis' | 'PostgreSQL' | 'cluster';
-
-/** A server on loopback. `database` is used only on PostgreSQL. */
-export interface Address {
-  readonly port: number;
-  readonly database: string;
-}
+import { type Address, CONNECTIONS, postgresConfig, type ServerKind } from './site.ts';
 
 export interface Payload {
   readonly number: number;
@@ -50,16 +43,7 @@ export interface Contender {
 }
 
 const QUEUE = 'bench';
-const CONNECTIONS = 10;
 const SILENT: LogFunctionFactory = () => () => {};
-
-export const postgresConfig = ({ port, database }: Address): pg.PoolConfig => ({
-  host: '127.0.0.1',
-  port,
-  database,
-  user: 'postgres',
-  max: CONNECTIONS,
-});
 
 function openPool(address: Address): pg.Pool {
   const ignore = (): void => {};

@@ -5,8 +5,8 @@ import { installPeers } from '../peers.ts';
 import { measureOneCaller } from './bare-driver.ts';
 import { BEE_QUEUE } from './bee-queue.ts';
 import { benchCluster } from './cluster.ts';
-import { CONTENDERS, type Contender, type ServerKind, SHARDED, WITH_CONTEXT, WITHOUT_STATS } from './contenders.ts';
-import { Site } from './site.ts';
+import { CONTENDERS, type Contender, SHARDED, WITH_CONTEXT, WITHOUT_STATS } from './contenders.ts';
+import { type ServerKind, Site } from './site.ts';
 import { benchSqlite } from './sqlite/main.ts';
 import { Workers } from './workers.ts';
 import {

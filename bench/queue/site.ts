@@ -2,7 +2,25 @@
 import { Redis } from 'ioredis';
 import pg from 'pg';
 import { type Server, startPostgres, startRedis } from '../engines/servers.ts';
-import { type Address, type Contender, postgresConfig, type QueueClient, type ServerKind } from './contenders.ts';
+import type { Contender, QueueClient } from './contenders.ts';
+
+export type ServerKind = 'Redis' | 'PostgreSQL' | 'cluster';
+
+/** A server on loopback. `database` is used only on PostgreSQL. */
+export interface Address {
+  readonly port: number;
+  readonly database: string;
+}
+
+export const CONNECTIONS = 10;
+
+export const postgresConfig = ({ port, database }: Address): pg.PoolConfig => ({
+  host: '127.0.0.1',
+  port,
+  database,
+  user: 'postgres',
+  max: CONNECTIONS,
+});
 
 export class Site {
   readonly kind: ServerKind;
@@ -21,13 +39,17 @@ export class Site {
     return server && new Site(kind, server);
   }
 
-  /** Empties the server, and calls `measure` with a client of the contender. */
-  async withEmptyQueue<T>(contender: Contender, measure: (client: QueueClient) => Promise<T>): Promise<T> {
+  async empty(): Promise<void> {
     if (this.kind === 'Redis') {
       const client = new Redis(this.address.port, '127.0.0.1');
       await client.flushall();
       await client.quit();
     } else await this.#run('postgres', 'drop database if exists bench with (force)', 'create database bench');
+  }
+
+  /** Empties the server, and calls `measure` with a client of the contender. */
+  async withEmptyQueue<T>(contender: Contender, measure: (client: QueueClient) => Promise<T>): Promise<T> {
+    await this.empty();
     const client = await contender.open(this.address);
     try {
       return await measure(client);

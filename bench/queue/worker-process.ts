@@ -1,5 +1,6 @@
 /** One worker process. It counts the jobs that it handles, and answers each command of `workers.ts` with a report. */
-import { type Address, CONTENDERS, type QueueClient } from './contenders.ts';
+import { CONTENDERS, type QueueClient } from './contenders.ts';
+import type { Address } from './site.ts';
 
 export type Command =
   | { readonly kind: 'open'; readonly contender: number; readonly address: Address }

@@ -2,8 +2,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
 import { median } from '../core/report.ts';
-import { CONTENDERS, type Contender, type NewJob, postgresConfig, type QueueClient } from './contenders.ts';
-import type { Site } from './site.ts';
+import { CONTENDERS, type Contender, type NewJob, type QueueClient } from './contenders.ts';
+import { postgresConfig, type Site } from './site.ts';
 import type { Workers } from './workers.ts';
 
 export interface Rig {
