@@ -3,7 +3,9 @@
  * Without any external server, they elect a leader, share a CRDT store, increment a counter under a lock and take a
  * backup. `run.mjs` creates the certificates and starts all three.
  *
- * Usage: ROOT_PASSWORD=… APP_PASSWORD=… node app.mjs a|b|c DIRECTORY [BASE_PORT]
+ * Usage: [CERTS=… ROOT_PASSWORD=… APP_PASSWORD=…] node app.mjs a|b|c DIRECTORY [BASE_PORT]
+ *
+ * Without those variables it uses neither TLS nor users, which is safe only on loopback.
  */
 import { once } from 'node:events';
 import { createWriteStream } from 'node:fs';
@@ -13,7 +15,8 @@ import { startNode, toText } from 'quorate';
 import { gracefulShutdown } from 'quorate/engines';
 import { enableAuthentication } from './users.mjs';
 
-const [name = 'a', directory = '.', basePort = '7500'] = process.argv.slice(2);
+const [name = 'a', directory = './data', basePort = '7500'] = process.argv.slice(2);
+const { CERTS, ROOT_PASSWORD, APP_PASSWORD } = process.env;
 const NAMES = ['a', 'b', 'c'];
 const portOf = (member) => Number(basePort) + 10 * (NAMES.indexOf(member) + 1);
 const print = (text) => process.stdout.write(`${name}: ${text}\n`);
@@ -21,7 +24,7 @@ const print = (text) => process.stdout.write(`${name}: ${text}\n`);
 const node = await startNode({
   name,
   dataDir: `${directory}/${name}`,
-  tls: `${directory}/certs/${name}`,
+  tls: CERTS && `${CERTS}/${name}`,
   port: portOf(name),
   dataPort: portOf(name) + 4,
   initialCluster: Object.fromEntries(NAMES.map((member) => [member, `127.0.0.1:${portOf(member)}`])),
@@ -33,10 +36,10 @@ const node = await startNode({
 void node.fatal.then(() => process.exit(1));
 void node.removed.then(() => process.exit(0));
 
-const root = await node.client({ user: 'root', password: process.env.ROOT_PASSWORD });
-await enableAuthentication(root, { root: process.env.ROOT_PASSWORD, app: process.env.APP_PASSWORD });
+const root = await node.client(ROOT_PASSWORD && { user: 'root', password: ROOT_PASSWORD });
+if (ROOT_PASSWORD) await enableAuthentication(root, { root: ROOT_PASSWORD, app: APP_PASSWORD });
 
-const shared = await node.shared({ user: 'app', password: process.env.APP_PASSWORD });
+const shared = await node.shared(APP_PASSWORD && { user: 'app', password: APP_PASSWORD });
 gracefulShutdown(shared, { afterClose: () => node.stop() });
 
 // The members find each other's CRDT stores through the cluster.
@@ -78,4 +81,5 @@ if (name === 'a') {
   await pipeline(root.cluster.backup(), createWriteStream(`${directory}/backup.tmp`, { mode: 0o600, flush: true }));
   await rename(`${directory}/backup.tmp`, `${directory}/quorate.backup`);
 }
+print('done');
 process.send?.('done', () => process.disconnect());

@@ -1,4 +1,8 @@
 import { fork } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempDisposable } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { freePorts } from '../free-ports.ts';
@@ -26,4 +30,15 @@ test('three processes with TLS and users elect a leader, share data, take fiftee
   expect(output.match(/counts 3 visits/g)).toHaveLength(3);
   expect(output).toMatch(/quorate.backup is complete.*crdt +\d/s);
   expect(status, output).toBe(0);
+});
+
+test('the processes can be started by hand, without certificates and passwords', async () => {
+  await using directory = await mkdtempDisposable(join(tmpdir(), 'quorate-embedded-'));
+  const [port] = await freePorts(35);
+  const start = (name) => fork(join(script, '../app.mjs'), [name, directory.path, String(port)], { execArgv: [], silent: true });
+  const children = ['a', 'b', 'c'].map(start);
+  const exits = children.map((child) => once(child, 'exit'));
+  await Promise.race([Promise.all(children.map((child) => once(child, 'message'))), ...exits]);
+  for (const child of children) child.kill('SIGTERM');
+  expect((await Promise.all(exits)).map(([status]) => status)).toEqual([0, 0, 0]);
 });
