@@ -3,6 +3,7 @@ import { stripTypeScriptTypes } from 'node:module';
 import { type Mutation, mutants } from '@quorate/scenarios/mutants';
 import { expect, test } from 'vitest';
 import { regressions } from '../../kernels/regressions.ts';
+import { accountingMutants } from './accounting-mutants.ts';
 import { kvMutants } from './kv-mutants.ts';
 import { changeOf } from './mutant-runner.ts';
 import { operationsMutants } from './operations-mutants.ts';
@@ -15,6 +16,7 @@ const MUTATIONS: readonly Mutation[] = [
   ...storeMutants,
   ...operationsMutants,
   ...workflowMutants,
+  ...accountingMutants,
   ...regressions,
 ];
 
