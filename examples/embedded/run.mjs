@@ -17,7 +17,12 @@ const quorate = (...words) =>
 
 try {
   quorate('certs', 'a=127.0.0.1', 'b=127.0.0.1', 'c=127.0.0.1');
-  const env = { ...process.env, CERTS: join(directory, 'certs'), ROOT_PASSWORD: randomUUID(), APP_PASSWORD: randomUUID() };
+  const env = {
+    ...process.env,
+    CERTS: join(directory, 'certs'),
+    ROOT_PASSWORD: randomUUID(),
+    APP_PASSWORD: randomUUID(),
+  };
   const start = (name) => fork(pathOf('./app.mjs'), [name, directory, ...process.argv.slice(2)], { env });
   const children = ['a', 'b', 'c'].map(start);
   const ended = children.map((child) => new Promise((resolve) => child.once('exit', (status) => resolve(status ?? 1))));

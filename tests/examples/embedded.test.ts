@@ -35,7 +35,8 @@ test('three processes with TLS and users elect a leader, share data, take fiftee
 test('the processes can be started by hand, without certificates and passwords', async () => {
   await using directory = await mkdtempDisposable(join(tmpdir(), 'quorate-embedded-'));
   const [port] = await freePorts(35);
-  const start = (name) => fork(join(script, '../app.mjs'), [name, directory.path, String(port)], { execArgv: [], silent: true });
+  const start = (name: string) =>
+    fork(join(script, '../app.mjs'), [name, directory.path, String(port)], { execArgv: [], silent: true });
   const children = ['a', 'b', 'c'].map(start);
   const exits = children.map((child) => once(child, 'exit'));
   await Promise.race([Promise.all(children.map((child) => once(child, 'message'))), ...exits]);

@@ -4,13 +4,13 @@ import type { Mutation } from '@quorate/scenarios/mutants';
 export const accountingMutants: readonly Mutation[] = [
   {
     name: 'a trigger drops a signal for a missing run',
-    file: 'engines/src/features/workflow/events/run-actions.ts',
+    file: 'engines/src/features/workflow/control/triggers/run-actions.ts',
     find: 'if (options.ifRunning) return;',
     replace: 'return;',
   },
   {
     name: 'a trigger drops a start whose id is used',
-    file: 'engines/src/features/workflow/events/run-actions.ts',
+    file: 'engines/src/features/workflow/control/triggers/run-actions.ts',
     find: 'if (start.isNew || !comparesContent(action as StartOptions)) return;',
     replace: 'return;',
   },
@@ -22,13 +22,13 @@ export const accountingMutants: readonly Mutation[] = [
   },
   {
     name: 'waitFor returns an event that the run has received under another name',
-    file: 'engines/src/features/workflow/events/marks.ts',
+    file: 'engines/src/features/workflow/storage/events/marks.ts',
     find: 'this.#data.eventsOnce === true ?',
     replace: 'false ?',
   },
   {
     name: 'a missed deadline is no failure',
-    file: 'engines/src/features/workflow/storage/format.ts',
+    file: 'engines/src/features/workflow/storage/format/outcome.ts',
     find: "error.fields?.['reason'] === DEADLINE_MISSED",
     replace: 'false',
   },
