@@ -4,8 +4,8 @@ import { changeOf, runChanged } from './mutant-runner.ts';
 
 const SEEDS = 500;
 const PROGRAM = `
-const { planOf } = await import('./accounting/plan.fixture.ts');
-const { tryInSandbox } = await import('./accounting/sandbox-host.fixture.ts');
+const { planOf } = await import('./generated-applications/plan.fixture.ts');
+const { tryInSandbox } = await import('./generated-applications/sandbox-host.fixture.ts');
 let finding = null;
 for (let seed = input.first; finding === null && seed < input.first + input.count; seed++) {
   const [fault] = (await tryInSandbox(planOf(seed))).faults;
