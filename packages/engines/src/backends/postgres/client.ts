@@ -1,5 +1,6 @@
 /** Wraps the application's client in one query function. It is recognised by its shape: no driver is imported. */
 import { createHash } from 'node:crypto';
+import { promiseOf } from '../../runtime/async/promise-of.ts';
 import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { Warnings } from '../../runtime/warnings.ts';
 import { ORM_ADVICE, rejectingQueryFor } from '../sql/foreign-clients.ts';
@@ -12,7 +13,7 @@ import { isPglite, isPgliteDatabase, sendToPglite } from './driver/pglite.ts';
 import { rowsOfPgResult, withOriginalNames } from './driver/rows.ts';
 import { outsideTransaction } from './driver/single-connection.ts';
 import { refuseVersion3 } from './driver/unsafe-clients.ts';
-import { isRepeatable, stillConflicting, translatingErrors } from './errors.ts';
+import { isRepeatable, stillConflicting, throwTranslated, translatingErrors } from './errors.ts';
 
 /** A `pg.Pool`, a `pg.Client`, or a client from `pool.connect()`. */
 export interface PgClient {
@@ -81,7 +82,7 @@ export function queryOf(client: PostgresClient, what: string, options: QueryOpti
   const send: Query = (text, params) =>
     route?.((connection) => sendVia(connection, text, params)) ?? sendVia(client, text, params);
   return isPool(client)
-    ? (text, params) => translatingErrors(() => repeatOnConflict(() => send(onPrimary(text), params)))
+    ? (text, params) => repeatOnConflict(() => send(onPrimary(text), params))
     : (text, params) => translatingErrors(() => send(onPrimary(text), params));
 }
 
@@ -126,15 +127,14 @@ function sendingWithPg(client: PostgresClient, { prepares }: QueryOptions): Send
     if (!names.has(text)) names.set(text, `quorate_${createHash('sha256').update(text).digest('hex').slice(0, 32)}`);
     return names.get(text)!;
   };
-  return async (connection, text, params) => {
+  const query = (connection: PostgresClient, text: string, params?: unknown[]): Promise<unknown> => {
     if (isUnconnected(connection))
       throw new EngineError('refused', 'PostgreSQL: the client is not connected: call connect() on it first');
     const pg = connection as PreparingClient;
     const isNamed = params !== undefined && prepares?.(connection) === true;
-    return rowsOfPgResult(
-      await (isNamed ? pg.query({ name: nameOf(text), text, values: params }) : pg.query(text, params)),
-    );
+    return isNamed ? pg.query({ name: nameOf(text), text, values: params }) : pg.query(text, params);
   };
+  return (connection, text, params) => promiseOf(() => query(connection, text, params)).then(rowsOfPgResult);
 }
 
 /**
@@ -166,13 +166,11 @@ const onPrimary = (text: string): string => (/^(?:select|with)/.test(text) ? `/*
 /** Each round of a conflict has one winner. Among eight contenders, one in a hundred loses ten rounds in a row. */
 const CONFLICT_ATTEMPTS_MAX = 100;
 
-async function repeatOnConflict<T>(send: () => Promise<T>): Promise<T> {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return await send();
-    } catch (error) {
-      if (error instanceof EngineError || !isRepeatable(error)) throw error;
-      if (attempt === CONFLICT_ATTEMPTS_MAX) throw stillConflicting(error);
-    }
-  }
+/** Also translates the error. */
+function repeatOnConflict<T>(send: () => Promise<T>, attempt: number = 1): Promise<T> {
+  return promiseOf(send).then(undefined, (error: unknown) => {
+    if (error instanceof EngineError || !isRepeatable(error)) return throwTranslated(error);
+    if (attempt === CONFLICT_ATTEMPTS_MAX) return throwTranslated(stillConflicting(error));
+    return repeatOnConflict(send, attempt + 1);
+  });
 }

@@ -3,6 +3,7 @@
  *
  * https://www.postgresql.org/docs/current/errcodes-appendix.html
  */
+import { promiseOf } from '../../runtime/async/promise-of.ts';
 import { EngineError, type EngineErrorReason, invalid, messageOf } from '../../runtime/errors/engine-error.ts';
 import { certificateFault } from '../net/certificates.ts';
 import { missingColumn, missingTable } from '../sql/migrations.ts';
@@ -171,12 +172,12 @@ export const notInTransaction = (): EngineError =>
   invalid('tx must be a client within a transaction: a pg client after begin, or the transaction from sql.begin()');
 
 /** Runs a driver call, and translates its error. */
-export async function translatingErrors<T>(call: () => Promise<T>): Promise<T> {
-  try {
-    return await call();
-  } catch (error) {
-    throw error instanceof EngineError ? error : translateError(error);
-  }
+export function translatingErrors<T>(call: () => Promise<T>): Promise<T> {
+  return promiseOf(call).then(undefined, throwTranslated);
+}
+
+export function throwTranslated(error: unknown): never {
+  throw error instanceof EngineError ? error : translateError(error);
 }
 
 export function translateError(error: unknown): EngineError {

@@ -3,6 +3,7 @@
  * nor `redis` is imported.
  */
 
+import { promiseOf } from '../../runtime/async/promise-of.ts';
 import {
   asUnknown,
   EngineError,
@@ -34,7 +35,10 @@ export type RedisClient = IoredisClient | NodeRedisClient;
 /**
  * Runs a script. Every operation is one, so that it is atomic and both clients route it to the right node of a cluster.
  */
-export type Run = (script: Script, keys: string[], args?: string[]) => Promise<unknown>;
+export type Run = (script: Script, keys: string[], args?: string[], recover?: Recover) => Promise<unknown>;
+
+/** Replaces a failure. It is like a `catch` on the result, but costs no promise. */
+export type Recover = (error: EngineError) => Promise<unknown>;
 
 /** Returns the function that runs the scripts for the lease or record with this name. */
 export type RunFor = (name: string) => Run;
@@ -42,10 +46,11 @@ export type RunFor = (name: string) => Run;
 export function runOf(client: RedisClient, database: Database): Run {
   const sender = senderOf(client);
   const faults = ConnectionFaults.of(client);
-  const send: Send = (...command) => {
-    database.expectUnchanged();
-    return faults.during(() => sender(...command));
-  };
+  const send: Send = (command, script, keys, args) =>
+    promiseOf(() => {
+      database.expectUnchanged();
+      return faults.during(() => sender(command, script, keys, args));
+    });
   const failure = (error: unknown, [key]: readonly string[], breaks: number): EngineError => {
     if (key !== undefined && /READONLY|non local key/.test(messageOf(error))) pointToMaster(client, key);
     const told = translated(error, isCluster(client));
@@ -54,20 +59,18 @@ export function runOf(client: RedisClient, database: Database): Run {
     // The client may have resent the command, and only the second copy was refused.
     return mayBeRepeated ? asUnknown(told) : told;
   };
-  return async (asked, keys, args = []) => {
-    const script = inDatabase(database.pinned, asked);
+  return (asked, keys, args = [], recover) => {
+    const { text, sha1 } = inDatabase(database.pinned, asked);
     const { breaks } = faults;
-    try {
-      if (script.sha1 !== undefined) return checkedReply(await send('evalsha', script.sha1, keys, args));
-    } catch (error) {
-      if (codeOf(error) !== 'NOSCRIPT') throw failure(error, keys, breaks);
-    }
-    // The server has not seen this script since its start or a failover.
-    try {
-      return checkedReply(await send('eval', script.text, keys, args));
-    } catch (error) {
-      throw failure(error, keys, breaks);
-    }
+    const fail = (error: unknown): Promise<unknown> => {
+      const told = failure(error, keys, breaks);
+      return recover?.(told) ?? Promise.reject(told);
+    };
+    if (sha1 === undefined) return send('eval', text, keys, args).then(checkedReply, fail);
+    return send('evalsha', sha1, keys, args).then(checkedReply, (error: unknown) =>
+      // The server has not seen this script since its start or a failover.
+      codeOf(error) === 'NOSCRIPT' ? send('eval', text, keys, args).then(checkedReply, fail) : fail(error),
+    );
   };
 }
 

@@ -49,18 +49,23 @@ export class RedisLeases implements LeaseStore {
     if (turns !== undefined) this.released = (_name, signal, attempt) => turns.of(attempt!, signal);
   }
 
-  async acquire({ name, attempt, ttlMs, waits, isNewWork }: AcquireRequest): Promise<AcquireResult> {
+  acquire(request: AcquireRequest): Promise<AcquireResult> {
+    const { name, attempt, ttlMs, waits, isNewWork } = request;
     const keys = [this.#keys.lease(name), this.#keys.last, this.#keys.waiting(name)];
     const willNotify = this.#turns !== undefined;
     const willHear = waits && this.#turns?.isLive === true;
     const mode = waits ? (willNotify ? 'told' : 'asks') : '';
-    const answer = await this.#runFor(name)(ACQUIRE, keys, [attempt, whole(ttlMs), mode, isNewWork ? '' : '1']);
+    const args = [attempt, whole(ttlMs), mode, isNewWork ? '' : '1'];
+    return this.#runFor(name)(ACQUIRE, keys, args).then((answer) => this.#resultOf(request, answer, willHear));
+  }
+
+  #resultOf({ attempt, waits }: AcquireRequest, answer: unknown, willHear: boolean): AcquireResult {
     const [token, leftMs, holder, joined] = Array.isArray(answer) ? answer : [answer];
     if (Number(joined) === 1 && this.#standing.has(attempt)) this.#turns?.missed();
     this.#standing.set(attempt, waits && token === null);
     if (token !== null) return { kind: 'taken', token: BigInt(String(token)) };
     // A caller that does not wait gets the whole remaining time, which the cache relies on.
-    const mostMs = waits && willNotify ? this.#turns.pauseMaxMs : Number.POSITIVE_INFINITY;
+    const mostMs = waits && this.#turns !== undefined ? this.#turns.pauseMaxMs : Number.POSITIVE_INFINITY;
     const retryAfterMs = Math.min(Math.max(0, Number(leftMs)), mostMs);
     return { kind: 'busy', retryAfterMs, holder: BigInt(String(holder)), willNotify: willHear };
   }
@@ -69,12 +74,13 @@ export class RedisLeases implements LeaseStore {
     return Number(await this.#runFor(name)(RENEW, [this.#keys.lease(name)], [String(token), whole(ttlMs)])) === 1;
   }
 
-  async release(name: string, attempt: string): Promise<boolean> {
+  release(name: string, attempt: string): Promise<boolean> {
     this.#standing.set(attempt, false);
     const keys = [this.#keys.lease(name), this.#keys.waiting(name), this.#keys.last];
-    const released = Number(await this.#runFor(name)(RELEASE, keys, [attempt, this.#keys.turns]));
-    this.#hadWaiters.set(name, released === 2);
-    return released > 0;
+    return this.#runFor(name)(RELEASE, keys, [attempt, this.#keys.turns]).then((released) => {
+      this.#hadWaiters.set(name, Number(released) === 2);
+      return Number(released) > 0;
+    });
   }
 
   hadWaiters(name: string): boolean {

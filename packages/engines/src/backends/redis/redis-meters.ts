@@ -38,7 +38,7 @@ export class RedisMeters implements RateLimitStore {
     this.#keys = keys;
   }
 
-  async consume(
+  consume(
     name: string,
     amount: number,
     limit: TokenBucket,
@@ -47,10 +47,11 @@ export class RedisMeters implements RateLimitStore {
   ): Promise<ConsumeResult> {
     const args = [refillTime(amount, limit), refillTime(limit.burst, limit)];
     if (ahead) args.push('1');
-    const reply = await this.#run(CONSUME, [this.#keys.meter(name)], args);
-    const [waitMs = 0, isAhead, debt = 0] = Array.isArray(reply) ? reply.map(Number) : [0, 0, Number(reply)];
-    const result = isAhead === 1 ? { waitMs, isAhead: true } : { waitMs };
-    return withUsage ? { ...result, ...tokenBucketUsage(limit, debt / 1000) } : result;
+    return this.#run(CONSUME, [this.#keys.meter(name)], args).then((reply) => {
+      const [waitMs = 0, isAhead, debt = 0] = Array.isArray(reply) ? reply.map(Number) : [0, 0, Number(reply)];
+      const result = isAhead === 1 ? { waitMs, isAhead: true } : { waitMs };
+      return withUsage ? { ...result, ...tokenBucketUsage(limit, debt / 1000) } : result;
+    });
   }
 
   async consumeWithin(

@@ -38,14 +38,14 @@ const MAKE_ROOM = scriptOf(SWEEP, readFileSync(new URL('./lua/records/make-room.
  */
 export function withSweepWhenFull(run: Run, { revisions, values, index, expiry }: Keys): Run {
   let making: Promise<unknown> | undefined;
-  return (...request) =>
-    run(...request).catch(async (error: unknown) => {
+  return (script, keys, args) =>
+    run(script, keys, args, async (error) => {
       if (!isOutOfMemory(error)) throw error;
       making ??= run(MAKE_ROOM, [revisions, values, index, expiry]).finally(() => {
         making = undefined;
       });
       if (Number(await making.catch(() => 0)) === 0) throw error;
-      return run(...request);
+      return run(script, keys, args);
     });
 }
 

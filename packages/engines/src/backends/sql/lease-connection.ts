@@ -1,5 +1,6 @@
 /** Connects one backend's leases to the pool's {@link ReservedConnection}. */
 import type { AcquireRequest, AcquireResult } from '../../ports/backend.ts';
+import { promiseOf } from '../../runtime/async/promise-of.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import { stateOf } from '../../runtime/process/shared-state.ts';
 import type { Warnings } from '../../runtime/warnings.ts';
@@ -45,24 +46,24 @@ export class LeaseConnection<Client extends object> {
   }
 
   /** @param keepsWaiting Whether a refused waiter needs the connection too, because it listens on it. */
-  async acquire(
+  acquire(
     { attempt, ttlMs, renews }: AcquireRequest,
     send: () => Promise<AcquireResult>,
     keepsWaiting: boolean = false,
   ): Promise<AcquireResult> {
     const reserved = this.#reserved;
-    if (renews !== true || reserved === undefined) return send();
-    let result: AcquireResult | undefined;
+    if (renews !== true || reserved === undefined) return promiseOf(send);
     reserved.hold(this, attempt, Math.min(ttlMs, ACQUIRING_MAX_MS));
-    try {
-      result = await send();
-      return result;
-    } finally {
-      if (result?.kind === 'taken' && reserved.isTooSmall) this.#warnTooSmall();
-      else if (result?.kind === 'taken') reserved.hold(this, attempt, ttlMs);
-      else if (result !== undefined && keepsWaiting) reserved.hold(this, attempt, BRIEF_MS);
-      else reserved.drop(attempt);
-    }
+    return promiseOf(send).then(
+      (result) => {
+        if (result.kind === 'taken' && reserved.isTooSmall) this.#warnTooSmall();
+        else if (result.kind === 'taken') reserved.hold(this, attempt, ttlMs);
+        else if (keepsWaiting) reserved.hold(this, attempt, BRIEF_MS);
+        else reserved.drop(attempt);
+        return result;
+      },
+      (error: unknown) => this.#dropAfter(error, attempt),
+    );
   }
 
   /** @param attempt Undefined if the caller will not keep renewing the lease. */
@@ -77,14 +78,21 @@ export class LeaseConnection<Client extends object> {
     return isAlive;
   }
 
-  async release(attempt: string, send: () => Promise<boolean>): Promise<boolean> {
-    if (this.#reserved?.isHeld(attempt) !== true) return send();
+  release(attempt: string, send: () => Promise<boolean>): Promise<boolean> {
+    if (this.#reserved?.isHeld(attempt) !== true) return promiseOf(send);
     this.#reserved.hold(this, attempt, BRIEF_MS);
-    try {
-      return await send();
-    } finally {
-      this.#reserved.drop(attempt);
-    }
+    return promiseOf(send).then(
+      (wasKnown) => {
+        this.drop(attempt);
+        return wasKnown;
+      },
+      (error: unknown) => this.#dropAfter(error, attempt),
+    );
+  }
+
+  #dropAfter(error: unknown, attempt: string): never {
+    this.drop(attempt);
+    throw error;
   }
 
   /** Gives up the connection for leases that were lost, and so will never be released. */

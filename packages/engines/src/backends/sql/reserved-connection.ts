@@ -10,6 +10,7 @@
  */
 import { after } from '@quorate/env/async';
 import { Instant } from '@quorate/patterns/base';
+import { promiseOf } from '../../runtime/async/promise-of.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import { onNextIteration } from '../../runtime/process/next-iteration.ts';
 
@@ -24,6 +25,25 @@ export interface Checkout<Client> {
   failed(error: unknown): void;
   /** Returns it to the pool, or discards it if it is unusable. */
   release(): void;
+}
+
+/** Sends a statement on `checkout`, reports an error to it, and then calls `ended`. */
+export function runOn<Client, T>(
+  checkout: Checkout<Client>,
+  send: (client: Client) => Promise<T>,
+  ended: () => void,
+): Promise<T> {
+  return promiseOf(() => send(checkout.client)).then(
+    (result) => {
+      ended();
+      return result;
+    },
+    (error: unknown) => {
+      checkout.failed(error);
+      ended();
+      throw error;
+    },
+  );
 }
 
 /** Adapts one driver's pool. The checkouts call `onUnusable` if they break, or if the application ends the pool. */
@@ -138,23 +158,24 @@ export class ReservedConnection<Client> {
   }
 
   /** Sends one statement. While nothing is held, it goes straight to the pool. */
-  async run<T>(lane: Lane, send: (client: Client) => Promise<T>): Promise<T> {
-    if (this.#holds.size === 0 || this.#isDisabled) return send(this.#unreserved.client);
-    if (lane === 'other' && this.#adapter.hasSpare) this.#reserveInAdvance();
-    if (lane === 'other' && this.#adapter.hasSpare) return send(this.#unreserved.client);
+  run<T>(lane: Lane, send: (client: Client) => Promise<T>): Promise<T> {
+    const isUnheld = this.#holds.size === 0 || this.#isDisabled;
+    if (!isUnheld && lane === 'other' && this.#adapter.hasSpare) this.#reserveInAdvance();
+    if (isUnheld || (lane === 'other' && this.#adapter.hasSpare)) return promiseOf(() => send(this.#unreserved.client));
+    const reserved = this.#reserved;
+    if (reserved?.checkout.isReservable === true && reserved.busySince === undefined && this.#queued === 0) {
+      reserved.busySince = this.#env.clock.monotonic();
+      return this.#runOn(reserved.checkout, send);
+    }
     // The caller resumes from its own promise, so the statement runs in the caller's async context.
-    const checkout = await new Promise<Checkout<Client>>((resolve, reject) => {
+    return new Promise<Checkout<Client>>((resolve, reject) => {
       this.#queues[lane].push({ resolve, reject });
       this.#update();
-    });
-    try {
-      return await send(checkout.client);
-    } catch (error) {
-      checkout.failed(error);
-      throw error;
-    } finally {
-      this.#offer(checkout);
-    }
+    }).then((checkout) => this.#runOn(checkout, send));
+  }
+
+  #runOn<T>(checkout: Checkout<Client>, send: (client: Client) => Promise<T>): Promise<T> {
+    return runOn(checkout, send, () => this.#offer(checkout));
   }
 
   get #isDisabled(): boolean {

@@ -31,6 +31,11 @@ export class UnusedNames {
     this.#every = scanSize / 10;
   }
 
+  /** Whether `tidy` has anything to do. */
+  get isDue(): boolean {
+    return this.#isDue;
+  }
+
   added(name: string): void {
     this.#added += 1;
     // This makes each process start its scan at a different name.

@@ -2,6 +2,7 @@
 
 import { after } from '@quorate/env/async';
 import { offAbort, onAbort } from '@quorate/patterns/base';
+import { RESOLVED } from '../../runtime/async/promise-of.ts';
 import type { Context } from '../../runtime/context.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { listsTasks, ProcessDirectory } from '../../runtime/process-directory.ts';
@@ -17,21 +18,33 @@ const HOLD = new Operation('lock.hold');
 /** A holder is listed at its first renewal, or after this time if a long TTL puts that off. */
 const LIST_AFTER_MS = TTL_MS / 3;
 
-export type LockRequest = Omit<LeaseRequest, 'yields'>;
+export interface LockRequest extends Omit<LeaseRequest, 'yields'> {
+  /** True if the application uses the lock directly, so that a loss must be reported. */
+  readonly reportsLoss: boolean;
+}
 
 /** Resolves with undefined if another process holds the lock and `request.waits` is false. */
-export async function acquireLock<Tx>(
+export function acquireLock<Tx>(
   context: Context<Tx>,
   request: LockRequest,
   signal: AbortSignal | undefined,
 ): Promise<LockHandle<Tx> | undefined> {
-  const leaveQueue = await context.state(WaitQueues).enter(request.name, signal);
-  const acquisition = new Acquisition(context, request, signal, leaveQueue);
-  try {
-    return await acquisition.start();
-  } finally {
-    acquisition.settled();
-  }
+  return new Promise((resolve, reject) => {
+    const start = (): void => {
+      try {
+        new Acquisition(context, request, signal, { resolve, reject }).start();
+      } catch (error) {
+        context.state(WaitQueues).leave(request.name);
+        reject(error);
+      }
+    };
+    context.state(WaitQueues).enter(request.name, signal).then(start, reject);
+  });
+}
+
+interface Caller<Tx> {
+  resolve(handle: LockHandle<Tx> | undefined): void;
+  reject(error: unknown): void;
 }
 
 type State<Tx> =
@@ -45,7 +58,6 @@ class Acquisition<Tx> implements LeaseEvents, Lease {
   readonly #request: LockRequest;
   readonly #signal: AbortSignal | undefined;
   readonly #queues: WaitQueues;
-  readonly #leaveQueue: () => void;
   readonly #driver: LeaseDriver;
   /** Whether the backend leaves fairness between processes to its clients. */
   readonly #isUnfair: boolean;
@@ -57,18 +69,19 @@ class Acquisition<Tx> implements LeaseEvents, Lease {
   #listed: AbortController | undefined;
   #listTimer: Disposable | undefined;
   #hasEnded = false;
-  #resolve!: (handle: LockHandle<Tx> | undefined) => void;
-  #reject!: (error: unknown) => void;
+  #isInQueue = true;
+  /** Undefined once it has its result. */
+  #caller: Caller<Tx> | undefined;
   /** Lets the process exit on SIGTERM again. */
   #allowExit: (() => void) | undefined;
 
-  constructor(context: Context<Tx>, request: LockRequest, signal: AbortSignal | undefined, leaveQueue: () => void) {
+  constructor(context: Context<Tx>, request: LockRequest, signal: AbortSignal | undefined, caller: Caller<Tx>) {
     const { name, ttlMs, timeoutMs, waits, mayOverlap, isStandby, isNewWork = false, acquirer } = request;
     this.#context = context;
     this.#request = request;
     this.#signal = signal;
     this.#queues = context.state(WaitQueues);
-    this.#leaveQueue = leaveQueue;
+    this.#caller = caller;
     this.#isUnfair = waits && context.backend.guarantees.waiters === 'unfair';
     const yields = this.#isUnfair && this.#queues.mustYield(name, context.env.clock.monotonic());
     this.#driver = new LeaseDriver(
@@ -78,27 +91,48 @@ class Acquisition<Tx> implements LeaseEvents, Lease {
     );
   }
 
-  start(): Promise<LockHandle<Tx> | undefined> {
+  start(): void {
     const { shutdown } = this.#context;
-    this.#signal?.throwIfAborted();
-    shutdown.closing.throwIfAborted();
-    return new Promise((resolve, reject) => {
-      this.#resolve = resolve;
-      this.#reject = reject;
+    try {
+      this.#signal?.throwIfAborted();
+      shutdown.closing.throwIfAborted();
       onAbort(this.#signal, this);
       onAbort(shutdown.closing, this);
       this.#driver.start();
       if (this.#request.waits && !this.#isUnfair)
         this.#allowExit = shutdown.whileQueued((rejects) => this.#terminate(rejects));
-    });
+    } catch (error) {
+      this.#reject(error);
+    }
   }
 
-  /** The caller has its result. */
-  settled(): void {
+  #resolve(handle: LockHandle<Tx> | undefined): void {
+    const caller = this.#caller;
+    if (caller === undefined) return;
+    this.#caller = undefined;
+    this.#settled();
+    caller.resolve(handle);
+  }
+
+  #reject(error: unknown): void {
+    const caller = this.#caller;
+    if (caller === undefined) return;
+    this.#caller = undefined;
+    // A cancellation changes the state only after this call. The caller still resumes later than `#settled`.
+    void RESOLVED.then(() => this.#settled());
+    caller.reject(error);
+  }
+
+  #settled(): void {
     offAbort(this.#signal, this);
     offAbort(this.#context.shutdown.closing, this);
     if (this.#state.kind !== 'acquired') this.#leaveQueue();
     if (this.#state.kind !== 'cancelled') this.#allowExit?.();
+  }
+
+  #leaveQueue(): void {
+    if (this.#isInQueue) this.#queues.leave(this.#request.name);
+    this.#isInQueue = false;
   }
 
   /** The caller's signal has aborted, or the coordinator is closing. */
@@ -138,6 +172,7 @@ class Acquisition<Tx> implements LeaseEvents, Lease {
       ? { kind: 'acquired', handle, endTrace: HOLD.begin({ engine: backend.name, name, token }) }
       : { kind: 'acquired', handle };
     holdings.add(handle);
+    if (this.#request.reportsLoss) this.reportLossAs(name);
     this.#resolve(handle);
     this.#context.state(LostLocks).save();
   }
@@ -186,20 +221,24 @@ class Acquisition<Tx> implements LeaseEvents, Lease {
     this.#driver.checkExpiry();
   }
 
-  async release(): Promise<void> {
+  release(): Promise<void> {
     // Work that has blocked the event loop ends before any timer can report the expiry.
-    let isValid = this.#driver.isHeld;
-    try {
-      isValid = (await this.#driver.end()) && isValid;
-    } finally {
-      if (!isValid) {
-        this.#loss = new EngineError(
-          'lease-lost',
-          `${this.#request.name}: the lease had already expired when it was released`,
-        );
-        this.#reportLoss();
-      }
-    }
+    const wasHeld = this.#driver.isHeld;
+    return this.#driver.end().then(
+      (wasKnown) => {
+        if (!wasKnown || !wasHeld) this.#reportExpiry();
+      },
+      (error: unknown) => {
+        if (!wasHeld) this.#reportExpiry();
+        throw error;
+      },
+    );
+  }
+
+  #reportExpiry(): void {
+    const message = `${this.#request.name}: the lease had already expired when it was released`;
+    this.#loss = new EngineError('lease-lost', message);
+    this.#reportLoss();
   }
 
   abandon(): void {

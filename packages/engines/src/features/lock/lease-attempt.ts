@@ -1,5 +1,7 @@
 import type { AcquireResult, LeaseStore } from '../../ports/backend.ts';
-import { type EngineEnv, withTimeout } from '../../runtime/async/time.ts';
+import { PendingRequest } from '../../runtime/async/pending-request.ts';
+import { promiseOf } from '../../runtime/async/promise-of.ts';
+import type { EngineEnv } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { ConcurrencyLimiter } from '../../runtime/limiter/concurrency-limiter.ts';
@@ -43,39 +45,37 @@ export class LeaseAttempt {
    *
    * @param waits Whether to take a position in the backend's wait queue.
    */
-  async acquire(waits: boolean): Promise<AcquireResult> {
+  acquire(waits: boolean): Promise<AcquireResult> {
     const { name, ttlMs, mayOverlap, isNewWork = false, acquirer = this.#leases } = this.#request;
     if (this.footprint === 'none') this.footprint = 'sent';
-    let result: AcquireResult | undefined;
-    try {
-      result = await acquirer.acquire({
-        name,
-        attempt: this.id,
-        ttlMs,
-        waits,
-        mayOverlap,
-        isNewWork,
-        renews: true,
-      });
-      // Even a late response shows that the backend is slow rather than silent.
-      this.#limiter.record(0, false);
-      return result;
-    } finally {
-      // If nobody wants the result any more, the lease or queue position would block others until it expires.
-      if (this.#isAbandoned && (waits || result?.kind !== 'busy')) this.releaseInBackground();
-    }
+    const request = { name, attempt: this.id, ttlMs, waits, mayOverlap, isNewWork, renews: true };
+    // If nobody wants the result any more, the lease or queue position would block others until it expires.
+    return promiseOf(() => acquirer.acquire(request)).then(
+      (result) => {
+        // Even a late response shows that the backend is slow rather than silent.
+        this.#limiter.record(0, false);
+        if (this.#isAbandoned && (waits || result.kind !== 'busy')) this.releaseInBackground();
+        return result;
+      },
+      (error: unknown) => {
+        if (this.#isAbandoned) this.releaseInBackground();
+        throw error;
+      },
+    );
   }
 
-  release(timeoutMs: number): Promise<boolean> {
+  /** Sends the release, and calls one of the callbacks. `wasKnown` is false if the backend no longer knew of it. */
+  release(timeoutMs: number, onReleased: (wasKnown: boolean) => void, onError: (error: unknown) => void): void {
     const { name } = this.#request;
-    const send = (): Promise<boolean> =>
-      withTimeout(this.#env, timeoutMs, `releasing ${name}`, () => this.#leases.release(name, this.id));
-    return send().catch((error: unknown) => {
+    const options = { what: `releasing ${name}`, timeoutMs };
+    const send = (): Promise<boolean> => this.#leases.release(name, this.id);
+    const onFirstError = (error: unknown): void => {
       // The usual cause is an idle connection that was closed while the lock was held.
-      if (!(error instanceof EngineError) || error.code !== 'unavailable') throw error;
+      if (!(error instanceof EngineError) || error.code !== 'unavailable') return onError(error);
       // The second result is meaningless, because the first request may have arrived.
-      return send().then(() => true);
-    });
+      new PendingRequest(this.#env, options, send, () => onReleased(true), onError).start();
+    };
+    new PendingRequest(this.#env, options, send, onReleased, onFirstError).start();
   }
 
   releaseInBackground(): void {

@@ -12,7 +12,8 @@
 import { Instant } from '@quorate/patterns/base';
 import { LeaseElection, type LeaseElectionEffect, type LeaseElectionInput } from '@quorate/patterns/election';
 import type { AcquireResult, LeaseStore } from '../../ports/backend.ts';
-import { type EngineEnv, withTimeout } from '../../runtime/async/time.ts';
+import { PendingRequest } from '../../runtime/async/pending-request.ts';
+import type { EngineEnv } from '../../runtime/async/time.ts';
 import { IDLE_POLL_MS, type WaitLoop } from '../../runtime/async/wait-loop.ts';
 import type { Context } from '../../runtime/context.ts';
 import { isTransient } from '../../runtime/errors/classify.ts';
@@ -62,8 +63,8 @@ export class LeaseDriver {
   /** When the wait for the first response began. */
   #startedAt = 0;
   #requests = 0;
-  /** Settles with the latest acquire request. */
-  #inFlight: Promise<unknown> | undefined;
+  /** The latest acquire request, until it has settled. `end` waits for that. */
+  #inFlight: { onSettled: (() => void) | undefined } | undefined;
   /** The latest grant. The kernel compares tokens as numbers, so it gets a count of the distinct tokens instead. */
   #grant: { readonly token: bigint; readonly ordinal: number } | undefined;
   #refusals = 0;
@@ -125,27 +126,36 @@ export class LeaseDriver {
    * Stops all events, and releases the lease or the position in the backend's wait queue. Resolves with false if the
    * backend no longer knew of it.
    */
-  async end(): Promise<boolean> {
-    if (this.#isOver) return true;
-    const inFlight = this.#state === HELD ? undefined : this.#inFlight;
-    this.#finish();
-    // A request that is still in flight could acquire the lease after the release.
-    if (inFlight !== undefined) await inFlight;
-    if (this.#attempt.footprint === 'none') return true;
+  end(): Promise<boolean> {
+    return new Promise((resolve, reject) => {
+      if (this.#isOver) return resolve(true);
+      const inFlight = this.#state === HELD ? undefined : this.#inFlight;
+      this.#finish();
+      // A request that is still in flight could acquire the lease after the release.
+      if (inFlight === undefined) this.#release(resolve, reject);
+      else inFlight.onSettled = () => this.#release(resolve, reject);
+    });
+  }
+
+  #release(resolve: (wasKnown: boolean) => void, reject: (error: unknown) => void): void {
+    const attempt = this.#attempt;
+    if (attempt.footprint === 'none') return resolve(true);
     const { timeoutMs } = this.#request;
     const lane = this.#grant === undefined ? LEASE_LANES.poll : LEASE_LANES.handover;
     const permit = this.#limiter.enter({ lane, silenceMaxMs: timeoutMs });
-    try {
-      if (permit.decided !== undefined) await permit.decided;
-      const wasKnown = await this.#attempt.release(Math.max(1, Math.ceil(timeoutMs - permit.silentMs)));
+    const onReleased = (wasKnown: boolean): void => {
       this.#limiter.record(0, false);
-      return wasKnown;
-    } catch (error) {
-      this.#attempt.releaseLater();
-      throw error;
-    } finally {
       permit[Symbol.dispose]();
-    }
+      resolve(wasKnown);
+    };
+    const onError = (error: unknown): void => {
+      attempt.releaseLater();
+      permit[Symbol.dispose]();
+      reject(error);
+    };
+    const send = (): void => attempt.release(Math.max(1, Math.ceil(timeoutMs - permit.silentMs)), onReleased, onError);
+    if (permit.decided === undefined) send();
+    else void permit.decided.then(send);
   }
 
   /**
@@ -266,7 +276,10 @@ export class LeaseDriver {
     const sentAt = this.#env.clock.monotonic();
     const silentMs = isFirst ? Math.floor(permit?.silentMs ?? 0) : 0;
     const what = silentMs > 0 ? `acquiring ${name}, after ${silentMs} ms in the queue` : `acquiring ${name}`;
+    const inFlight = { onSettled: undefined as (() => void) | undefined };
+    this.#inFlight = inFlight;
     const settled = (): boolean => {
+      if (this.#inFlight === inFlight) this.#inFlight = undefined;
       // After a long pause of the process, a newer request may already be in flight.
       const isLatest = this.#state === state;
       if (isLatest) this.#state = WAITING;
@@ -274,13 +287,17 @@ export class LeaseDriver {
       return isLatest;
     };
     const waits = this.#request.waits && this.#waitLoop === undefined;
-    this.#inFlight = withTimeout(this.#env, timeoutMs - silentMs, what, () => this.#attempt.acquire(waits)).then(
-      (result) => this.#onResponse(id, sentAt, result, settled()),
-      (error: unknown) => {
-        if (error instanceof EngineError && error.code === 'timed-out') this.#limiter.record(timeoutMs, true);
-        this.#onError(id, sentAt, error, settled());
-      },
-    );
+    const onResponse = (result: AcquireResult): void => {
+      this.#onResponse(id, sentAt, result, settled());
+      inFlight.onSettled?.();
+    };
+    const onError = (error: unknown): void => {
+      if (error instanceof EngineError && error.code === 'timed-out') this.#limiter.record(timeoutMs, true);
+      this.#onError(id, sentAt, error, settled());
+      inFlight.onSettled?.();
+    };
+    const options = { what, timeoutMs: timeoutMs - silentMs };
+    new PendingRequest(this.#env, options, () => this.#attempt.acquire(waits), onResponse, onError).start();
   }
 
   #onResponse(id: number, sentAt: Instant, result: AcquireResult, isLatest: boolean): void {

@@ -1,5 +1,6 @@
 import { offAbort, onAbort } from '@quorate/patterns/base';
 import type { Backend, Fence } from '../../ports/backend.ts';
+import { promiseOf } from '../../runtime/async/promise-of.ts';
 import type { Context } from '../../runtime/context.ts';
 import { EngineError, leaseLost, ROLL_BACK } from '../../runtime/errors/engine-error.ts';
 import { bindMethods } from './bind-methods.ts';
@@ -197,14 +198,20 @@ export class LockHandle<Tx = never> implements AsyncDisposable, Fence {
     this.#controller?.abort(reason());
   }
 
-  async #end(reason: () => EngineError, release?: () => Promise<void>): Promise<void> {
-    this.#stop(reason);
-    this.#onEnded?.();
-    try {
-      await release?.();
-    } finally {
-      this.#parts.lease.ended();
-    }
+  #end(reason: () => EngineError, release?: () => Promise<void>): Promise<void> {
+    const { lease } = this.#parts;
+    const stop = (): Promise<void> | undefined => {
+      this.#stop(reason);
+      this.#onEnded?.();
+      return release?.();
+    };
+    return promiseOf(stop).then(
+      () => lease.ended(),
+      (error: unknown) => {
+        lease.ended();
+        throw error;
+      },
+    );
   }
 }
 

@@ -1,3 +1,4 @@
+import { promiseOf } from '../../runtime/async/promise-of.ts';
 import type { Context } from '../../runtime/context.ts';
 import { invalid } from '../../runtime/errors/engine-error.ts';
 import { heldInScope, runAndRelease } from '../../runtime/process/lock-scopes.ts';
@@ -99,13 +100,15 @@ export class Lock<Tx = never> {
    * @example
    * await using handle = await shared.lock('invoices').acquire({ waitMaxMs: 5_000 });
    */
-  async acquire(options: LockAcquireOptions & TokenOption = {}): Promise<LockHandle<Tx>> {
-    const isOurs = (): boolean => handlesNamed(this.#context, [this.name]).some(({ isReentrant }) => !isReentrant);
-    const { token } = options;
-    const acquire = (signal: AbortSignal | undefined): Promise<LockHandle<Tx> | undefined> =>
-      token === undefined ? this.#acquire(true, signal) : this.#reenter(token, signal);
-    const wanted = { name: this.name, locks: [this.name], isOurs, isInternal: this.#use.reportsLoss !== true };
-    return (await withWaitLimit(this.#context, options, wanted, acquire))!;
+  acquire(options: LockAcquireOptions & TokenOption = {}): Promise<LockHandle<Tx>> {
+    return promiseOf(() => {
+      const isOurs = (): boolean => handlesNamed(this.#context, [this.name]).some(({ isReentrant }) => !isReentrant);
+      const { token } = options;
+      const acquire = (signal: AbortSignal | undefined): Promise<LockHandle<Tx> | undefined> =>
+        token === undefined ? this.#acquire(true, signal) : this.#reenter(token, signal);
+      const wanted = { name: this.name, locks: [this.name], isOurs, isInternal: this.#use.reportsLoss !== true };
+      return withWaitLimit(this.#context, options, wanted, acquire) as Promise<LockHandle<Tx>>;
+    });
   }
 
   /**
@@ -153,7 +156,7 @@ export class Lock<Tx = never> {
       reportsLoss = false,
       acquirer,
     } = this.#use;
-    const acquire = async (): Promise<LockHandle<Tx> | undefined> => {
+    const acquire = (): Promise<LockHandle<Tx> | undefined> => {
       refuseDeadlock(context, name);
       const request = {
         name,
@@ -164,12 +167,12 @@ export class Lock<Tx = never> {
         isStandby,
         isNewWork,
         acquirer,
+        reportsLoss,
       };
-      const handle = await acquireLock(context, request, signal);
-      return reportsLoss ? handle?.reportLossAs(name) : handle;
+      return acquireLock(context, request, signal);
     };
-    if (!isTraced || !ACQUIRE.isObserved) return acquire();
-    return ACQUIRE.trace({ engine: context.backend.name, name, waits }, acquire);
+    if (!isTraced || !ACQUIRE.isObserved) return promiseOf(acquire);
+    return ACQUIRE.trace({ engine: context.backend.name, name, waits }, () => promiseOf(acquire));
   }
 }
 

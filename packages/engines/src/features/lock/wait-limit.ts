@@ -1,6 +1,7 @@
 /** Implements `waitMaxMs`, and the cancellation of locks that consist of several leases. */
 import { after } from '@quorate/env/async';
 import { Instant, offAbort, onAbort } from '@quorate/patterns/base';
+import { promiseOf } from '../../runtime/async/promise-of.ts';
 import type { Context } from '../../runtime/context.ts';
 import { asUnknown, EngineError, invalid } from '../../runtime/errors/engine-error.ts';
 import { checkAbove } from '../../runtime/validation/arguments.ts';
@@ -46,21 +47,22 @@ export const LOCK_CALL_LENGTH = 1000;
 /** Calls `work` with a signal that aborts when the caller's does, or when `waitMaxMs` has passed. */
 export function withWaitLimit<Tx, T>(
   context: Context<Tx>,
-  options: LockAcquireOptions,
+  { signal, waitMaxMs }: LockAcquireOptions,
   wanted: Wanted,
   work: (signal: AbortSignal | undefined) => Promise<T>,
 ): Promise<T> {
-  const wait = (): Promise<T> => waitWithin(context, options, wanted, work);
+  const wait = (): Promise<T> =>
+    waitMaxMs === undefined ? promiseOf(() => work(signal)) : waitWithin(context, signal, waitMaxMs, wanted, work);
   return wanted.isInternal === true ? wait() : context.pendingCalls.run(LOCK_CALL_LENGTH, wait);
 }
 
 async function waitWithin<Tx, T>(
   context: Context<Tx>,
-  { signal, waitMaxMs }: LockAcquireOptions,
+  signal: AbortSignal | undefined,
+  waitMaxMs: number,
   wanted: Wanted,
   work: (signal: AbortSignal | undefined) => Promise<T>,
 ): Promise<T> {
-  if (waitMaxMs === undefined) return work(signal);
   if (waitMaxMs === 0)
     throw invalid(
       'waitMaxMs must be > 0, because acquiring needs a request to the backend: use tryAcquire() of a lock or semaphore to avoid waiting',

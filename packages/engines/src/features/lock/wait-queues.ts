@@ -1,5 +1,6 @@
 import { offAbort, onAbort } from '@quorate/patterns/base';
 import { LruMap } from '@quorate/patterns/resilience';
+import { RESOLVED } from '../../runtime/async/promise-of.ts';
 import type { Shutdown } from '../../runtime/shutdown.ts';
 
 /** Waiters in other processes poll at least once within this time after a release. */
@@ -92,18 +93,16 @@ export class WaitQueues {
     this.#deadlines.set(signal, leftMs);
   }
 
-  /** Resolves at the head of the queue, with an idempotent function that leaves it. Aborting leaves the queue. */
-  async enter(name: string, signal: AbortSignal | undefined): Promise<() => void> {
-    signal?.throwIfAborted();
-    if (this.#shutdown.closing.aborted) await this.#shutdown.refuse();
+  /**
+   * Resolves at the head of the queue. The caller must then call `leave`, once. Aborting leaves the queue before that.
+   */
+  enter(name: string, signal: AbortSignal | undefined): Promise<void> {
+    if (signal?.aborted === true) return Promise.reject(signal.reason);
+    if (this.#shutdown.closing.aborted) return this.#shutdown.refuse();
     const queue = this.#queues.get(name);
-    if (queue === undefined) this.#queues.set(name, { waiters: [], neededMs: 0, isHeldElsewhere: false });
-    else await this.#wait(queue.waiters, signal);
-    let hasLeft = false;
-    return () => {
-      if (!hasLeft) this.#advance(name);
-      hasLeft = true;
-    };
+    if (queue !== undefined) return this.#wait(queue.waiters, signal);
+    this.#queues.set(name, { waiters: [], neededMs: 0, isHeldElsewhere: false });
+    return RESOLVED;
   }
 
   #wait(waiters: Waiter[], signal: AbortSignal | undefined): Promise<void> {
@@ -130,10 +129,10 @@ export class WaitQueues {
   }
 
   /**
-   * Skips waiters that are too close to their deadline. Under overload, each would otherwise reach the head just before
+   * Admits the next waiter. Skips waiters that are too close to their deadline. Under overload, each would otherwise reach the head just before
    * it times out, and none would get the lock.
    */
-  #advance(name: string): void {
+  leave(name: string): void {
     const queue = this.#queues.get(name)!;
     const { head, waiters, isHeldElsewhere } = queue;
     if (waiters.length === 0) return void this.#queues.delete(name);

@@ -1,5 +1,6 @@
 import { Instant } from '@quorate/patterns/base';
-import { type EngineEnv, pauseNote } from '../../runtime/async/time.ts';
+import { pauseNote } from '../../runtime/async/pending-request.ts';
+import type { EngineEnv } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 
 /** Longer than the queue of a busy pool usually takes. */

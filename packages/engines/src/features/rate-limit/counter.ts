@@ -29,9 +29,9 @@ export interface CounterRequest extends Timeout {
   readonly needsUsage: boolean;
 }
 
-export interface CounterResponse {
-  readonly sentAt: number;
-  readonly result: ConsumeResult;
+export interface CounterResponse extends ConsumeResult {
+  /** When the request that has counted was sent, if that was later than the call. */
+  readonly sentAt?: number;
 }
 
 /** The stored counter of a limit, or of one of its keys. Every request to the backend is sent from here. */
@@ -62,13 +62,11 @@ export class Counter {
     this.#bucketed = 'max' in rule && this.#isBucketed(rule) ? rule : undefined;
   }
 
-  async consume(request: CounterRequest): Promise<CounterResponse> {
+  consume(request: CounterRequest): Promise<CounterResponse> {
     const { rule, store } = this.policy;
     if ('max' in rule) return this.#consumeQuota(request, rule);
     const { amount, ahead, needsUsage } = request;
-    const sentAt = this.#state.env.clock.monotonic();
-    const result = await this.#send(request, () => store.consume(this.storedName, amount, rule, ahead, needsUsage));
-    return { sentAt, result };
+    return this.#send(request, () => store.consume(this.storedName, amount, rule, ahead, needsUsage));
   }
 
   async remaining(timeoutMs: number): Promise<number> {
@@ -158,7 +156,7 @@ export class Counter {
         throw isRecount && error instanceof EngineError ? asUnknown(error) : error;
       });
       // A key stands for a client's allowance, which must not be charged twice because the backend was slow.
-      if (this.hasKey) return { sentAt, result };
+      if (this.hasKey) return { sentAt, ...result };
       const [tookMs, isGranted] = [clock.monotonic() - sentAt, result.waitMs === 0];
       const isLate = tookMs > Math.max(LATE_MS, LATE_FRACTION * quota.windowMs);
       // Only a grant shows that the backend is fast again, because a denial writes nothing.
@@ -167,7 +165,7 @@ export class Counter {
       if (isLate && isGranted && !state.isBackendSlow && !state.deniedRecounts.get(this.id)) continue;
       if (isGranted) state.deniedRecounts.delete(this.id);
       else if (isRecount) state.deniedRecounts.set(this.id, true);
-      return { sentAt, result };
+      return { sentAt, ...result };
     }
   }
 }

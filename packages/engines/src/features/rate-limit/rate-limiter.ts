@@ -1,3 +1,4 @@
+import { promiseOf } from '../../runtime/async/promise-of.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import type { Definition } from '../../runtime/declarations.ts';
@@ -89,15 +90,7 @@ export class RateLimiter {
    * const { taken, remaining, retryAfterMs } = await limit.tryAcquire({ key: user.id });
    */
   tryAcquire(options: ConsumeOptions = {}): Promise<RateLimitResult> {
-    return this.#traced(options, false, async () => {
-      const { waitMs, remaining, resetMs } = await this.#try(options, true);
-      return {
-        taken: waitMs === 0,
-        retryAfterMs: Math.ceil(waitMs),
-        remaining: remaining === undefined ? undefined : wholeAmount(remaining),
-        resetMs: resetMs === undefined ? undefined : Math.ceil(resetMs),
-      };
-    });
+    return this.#traced(options, false, () => this.#try(options, true).then(resultOf));
   }
 
   /**
@@ -135,9 +128,9 @@ export class RateLimiter {
   }
 
   #traced<T>(options: ConsumeOptions, waits: boolean, work: () => Promise<T>): Promise<T> {
-    if (!ACQUIRE.isObserved) return work();
+    if (!ACQUIRE.isObserved) return promiseOf(work);
     const { amount = 1 } = options;
-    return ACQUIRE.trace({ engine: this.#context.backend.name, name: this.name, amount, waits }, work);
+    return ACQUIRE.trace({ engine: this.#context.backend.name, name: this.name, amount, waits }, () => promiseOf(work));
   }
 
   #try(options: ConsumeOptions, needsUsage: boolean): Promise<Decision> {
@@ -154,8 +147,8 @@ export class RateLimiter {
     return this.#enqueue(options.key, demand);
   }
 
-  async #acquire(options: WaitOptions): Promise<void> {
-    const { env, shutdown } = this.#context;
+  #acquire(options: WaitOptions): Promise<void> {
+    const { shutdown } = this.#context;
     const { key, signal, priority = 0, waitMaxMs = Number.POSITIVE_INFINITY } = options;
     const amount = this.#policy.checkAmount(options.amount ?? 1);
     if (typeof priority !== 'number' || Number.isNaN(priority))
@@ -163,7 +156,7 @@ export class RateLimiter {
     if (typeof waitMaxMs !== 'number' || !(waitMaxMs >= 0))
       throw invalid(`waitMaxMs must be a number >= 0, not ${shown(waitMaxMs)}`);
     signal?.throwIfAborted();
-    if (shutdown.closing.aborted) await shutdown.refuse();
+    if (shutdown.closing.aborted) return shutdown.refuse();
     const [timeoutMs, failsOpen] = [this.#timeoutMs, this.#failsOpen];
     const demand: Demand = {
       amount,
@@ -175,16 +168,24 @@ export class RateLimiter {
       failsOpen,
       needsUsage: false,
     };
-    const deadline = failsOpen ? env.clock.monotonic() + waitMaxMs : 0;
+    const decision = failsOpen ? this.#waitThroughOverload(key, demand) : this.#enqueue(key, demand);
+    return decision.then(({ waitMs }) => {
+      if (waitMs === 0) return;
+      const retryAfterMs = Math.ceil(waitMs);
+      const message = `${this.name}: rate limit reached, retry in ${retryAfterMs} ms`;
+      throw new EngineError('rate-limited', message, { outcome: 'not-applied', retryAfterMs });
+    });
+  }
+
+  async #waitThroughOverload(key: ConsumeOptions['key'], demand: Demand): Promise<Decision> {
+    const { env, shutdown } = this.#context;
+    const deadline = env.clock.monotonic() + demand.waitMaxMs;
     let decision = await this.#enqueue(key, demand);
     while (decision === OVERLOADED && env.clock.monotonic() + decision.waitMs < deadline) {
-      await sleep(env, decision.waitMs, signal, shutdown.closing);
+      await sleep(env, decision.waitMs, demand.signal, shutdown.closing);
       decision = await this.#enqueue(key, { ...demand, waitMaxMs: Math.max(0, deadline - env.clock.monotonic()) });
     }
-    if (decision.waitMs === 0) return;
-    const retryAfterMs = Math.ceil(decision.waitMs);
-    const message = `${this.name}: rate limit reached, retry in ${retryAfterMs} ms`;
-    throw new EngineError('rate-limited', message, { outcome: 'not-applied', retryAfterMs });
+    return decision;
   }
 
   /** Queues a call, and applies `onFailure` to its result. */
@@ -217,6 +218,15 @@ export class RateLimiter {
     this.#queue = this.#queues.of(this.#queue?.counter ?? this.#counterOf(undefined), this.#queue);
     return this.#queue;
   }
+}
+
+function resultOf({ waitMs, remaining, resetMs }: Decision): RateLimitResult {
+  return {
+    taken: waitMs === 0,
+    retryAfterMs: Math.ceil(waitMs),
+    remaining: remaining === undefined ? undefined : wholeAmount(remaining),
+    resetMs: resetMs === undefined ? undefined : Math.ceil(resetMs),
+  };
 }
 
 /** Backends compute the amount from a time, so a whole number can come back slightly smaller. */

@@ -6,6 +6,7 @@
 
 import type { Clock } from '@quorate/env';
 import { Instant, offAbort, onAbort } from '@quorate/patterns/base';
+import { RESOLVED } from '../../runtime/async/promise-of.ts';
 import { BatchSize } from './batch-size.ts';
 import type { Counter, CounterResponse, Timeout } from './counter.ts';
 import { AMOUNTS_MAX, DENIAL_TTL_MS, RecentDenials } from './recent-denials.ts';
@@ -30,6 +31,18 @@ interface Sleep {
   /** Whether its amount was reserved from future tokens, and may be used at `availableAt`. */
   readonly isReserved: boolean;
   readonly stop: AbortController;
+}
+
+/** The request for a batch of calls. */
+interface Round {
+  readonly batch: readonly Waiter[];
+  readonly amount: number;
+  /** The last call that had arrived when it began. */
+  readonly sequence: number;
+  readonly startedAt: number;
+  readonly mayReserve: boolean;
+  /** Whether it asks for a reservation. */
+  readonly ahead: boolean;
 }
 
 interface InFlight {
@@ -104,21 +117,28 @@ export class WaitQueue {
   }
 
   #wake(): void {
-    if (!this.#isServing) void this.#serve();
-  }
-
-  async #serve(): Promise<void> {
+    if (this.#isServing) return;
     this.#isServing = true;
     this.#registry.activated(this);
     // Callers that were resumed together call again in the same tick, and should share a request.
-    await undefined;
-    for (let batch = this.#nextBatch(); batch.length > 0; batch = this.#nextBatch()) await this.#request(batch);
+    void RESOLVED.then(this.#serve);
+  }
+
+  /** Runs until a request is in flight, whose end calls it again. */
+  readonly #serve = (): void => {
+    for (let batch = this.#nextBatch(); batch.length > 0; batch = this.#nextBatch()) {
+      const round = this.#roundOf(batch);
+      const { amount, startedAt, ahead } = round;
+      const knownWaitMs = ahead ? undefined : this.#denials.waitMs(amount, startedAt, batch.length > 1);
+      if (knownWaitMs === undefined) return this.#send(round);
+      this.#decide(round, { waitMs: knownWaitMs }, true);
+    }
     this.#isServing = false;
     if (!this.#waiters.isEmpty) return;
     this.#registry.emptied(this, !this.#denials.isEmpty);
     this.#timeouts = [];
     this.#batchSize = new BatchSize(this.counter.policy.capacity);
-  }
+  };
 
   /** Denies the calls that need no request, and returns the first of the others: at least one, if there is any. */
   #nextBatch(): Waiter[] {
@@ -144,29 +164,29 @@ export class WaitQueue {
     return batch;
   }
 
-  async #request(batch: readonly Waiter[]): Promise<void> {
+  #roundOf(batch: readonly Waiter[]): Round {
     const amount = batch.reduce((sum, { demand }) => sum + demand.amount, 0);
-    const [sequence, startedAt] = [this.#arrivals, this.#clock.monotonic()];
-    const only = batch.length === 1 ? batch[0] : undefined;
-    const mayReserve = only !== undefined && this.#mayReserve(only.demand, startedAt);
+    const startedAt = this.#clock.monotonic();
+    const mayReserve = batch.length === 1 && this.#mayReserve(batch[0]!.demand, startedAt);
     // A request that may reserve costs some backends more, so a plain one is tried first.
     const ahead = mayReserve && this.#batchSize.wasEverDenied;
-    const knownWaitMs = ahead ? undefined : this.#denials.waitMs(amount, startedAt, only === undefined);
-    const response: CounterResponse | undefined =
-      knownWaitMs === undefined
-        ? await this.#send(batch, amount, ahead)
-        : { sentAt: startedAt, result: { waitMs: knownWaitMs } };
-    if (response === undefined) return;
-    const { waitMs, isAhead: isReserved = false } = response.result;
+    return { batch, amount, sequence: this.#arrivals, startedAt, mayReserve, ahead };
+  }
+
+  /** @param isRemembered Whether the response repeats a recent denial. */
+  #decide(round: Round, response: CounterResponse, isRemembered: boolean): void {
+    const { batch, amount, sequence, startedAt, mayReserve, ahead } = round;
+    const { waitMs, isAhead: isReserved = false, sentAt = startedAt } = response;
     if (waitMs === 0) {
       this.#batchSize.granted(amount, sequence);
       return this.#grant(amount, batch);
     }
     this.#batchSize.denied(amount, sequence);
-    if (only === undefined) return;
-    if (knownWaitMs === undefined) {
-      if (!isReserved) this.#denials.add(amount, response.sentAt, waitMs);
-      this.#denySimilar(amount, sequence, response);
+    if (batch.length > 1) return;
+    const only = batch[0]!;
+    if (!isRemembered) {
+      if (!isReserved) this.#denials.add(amount, sentAt, waitMs);
+      this.#denySimilar(amount, sequence, sentAt, waitMs);
     }
     if (mayReserve && !ahead) return;
     const availableAt = this.#clock.monotonic() + waitMs;
@@ -182,7 +202,7 @@ export class WaitQueue {
    * Also denies the overdue calls that had arrived by then and want at least as much. A short denial may have expired
    * by the time it arrives, and each of them would then need its own request.
    */
-  #denySimilar(amount: number, sequence: number, { sentAt, result: { waitMs } }: CounterResponse): void {
+  #denySimilar(amount: number, sequence: number, sentAt: number, waitMs: number): void {
     // A longer one is left to `RecentDenials`, which gives each amount its own wait.
     if (Math.min(waitMs, DENIAL_TTL_MS) > AMOUNTS_MAX * (this.#clock.monotonic() - sentAt)) return;
     for (const waiter of this.#waiters.overdue) {
@@ -197,8 +217,8 @@ export class WaitQueue {
     return signal === undefined || !this.#state.hasRecentCancellation(this.counter.storedName, now);
   }
 
-  /** Returns undefined if the request failed. The affected calls have then been rejected. */
-  async #send(batch: readonly Waiter[], amount: number, ahead: boolean): Promise<CounterResponse | undefined> {
+  #send(round: Round): void {
+    const { batch, amount, ahead } = round;
     const timeoutMs = this.#timeouts.reduce((longest, each) => Math.max(longest, each.timeoutMs), 0);
     const failsOpen = this.#timeouts.some((each) => each.failsOpen);
     const needsUsage = batch.some(({ demand }) => demand.needsUsage);
@@ -207,23 +227,29 @@ export class WaitQueue {
     this.#inFlight = inFlight;
     for (const each of this.#timeouts) this.#applyShorterTimeout(each);
     for (const waiter of batch) waiter.isInFlight = true;
-    try {
-      const received = await response;
-      const { remaining, resetMs } = received.result;
-      const hasUsage = remaining !== undefined && resetMs !== undefined;
-      this.#usage = hasUsage ? { remaining, resetAt: this.#clock.monotonic() + resetMs } : undefined;
-      this.#hasLastFailed = false;
-      return received;
-    } catch (error) {
-      for (const waiter of batch) this.#remove(waiter).reject(error);
-      // A single failure may concern one connection. If every request fails slowly, though, calls would pile up.
-      if (this.#hasLastFailed || Object(error).code === 'timed-out') this.#failWaiters(inFlight, timeoutMs, error);
-      this.#hasLastFailed = true;
-      return undefined;
-    } finally {
+    const ended = (): void => {
       this.#inFlight = undefined;
       for (const waiter of batch) waiter.isInFlight = false;
-    }
+    };
+    response.then(
+      (received) => {
+        const { remaining, resetMs } = received;
+        const hasUsage = remaining !== undefined && resetMs !== undefined;
+        this.#usage = hasUsage ? { remaining, resetAt: this.#clock.monotonic() + resetMs } : undefined;
+        this.#hasLastFailed = false;
+        ended();
+        this.#decide(round, received, false);
+        this.#serve();
+      },
+      (error: unknown) => {
+        for (const waiter of batch) this.#remove(waiter).reject(error);
+        // A single failure may concern one connection. If every request fails slowly, though, calls would pile up.
+        if (this.#hasLastFailed || Object(error).code === 'timed-out') this.#failWaiters(inFlight, timeoutMs, error);
+        this.#hasLastFailed = true;
+        ended();
+        this.#serve();
+      },
+    );
   }
 
   /** For calls whose timeout is shorter than that of the request in flight. */

@@ -46,12 +46,12 @@ export const backlogOf = ({ demand }: Waiter): number =>
 export class Waiters {
   /** Those that may not wait, or have reached their deadline. */
   readonly overdue: Set<Waiter> = new Set();
-  /** The highest priority first. Invariant: no lane is empty. */
+  /** The highest priority first. Invariant: only a sole lane is empty, which is kept for the next call. */
   readonly #lanes: Lane[] = [];
   readonly #byPriority = new Map<number, Lane>();
 
   get isEmpty(): boolean {
-    return this.#lanes.length === 0;
+    return this.#lanes.length === 0 || this.#lanes[0]!.waiters.size === 0;
   }
 
   /** The first one that is not a `tryAcquire`. */
@@ -77,8 +77,9 @@ export class Waiters {
     this.overdue.delete(waiter);
     lane.backlog -= backlogOf(waiter);
     if (lane.waiters.size > 0) return true;
-    this.#byPriority.delete(lane.priority);
-    this.#lanes.splice(this.#lanes.indexOf(lane), 1);
+    // The sum of fractions may not have returned to 0.
+    lane.backlog = 0;
+    if (this.#lanes.length > 1) this.#removeLane(lane);
     return true;
   }
 
@@ -88,7 +89,11 @@ export class Waiters {
   }
 
   /** The current waiter may be deleted during the iteration. */
-  *[Symbol.iterator](): Generator<Waiter> {
+  [Symbol.iterator](): Iterator<Waiter> {
+    return this.#lanes.length === 1 ? this.#lanes[0]!.waiters.values() : this.#ofAllLanes();
+  }
+
+  *#ofAllLanes(): Generator<Waiter> {
     for (let index = 0; index < this.#lanes.length;) {
       const lane = this.#lanes[index]!;
       yield* lane.waiters;
@@ -96,7 +101,13 @@ export class Waiters {
     }
   }
 
+  #removeLane(lane: Lane): void {
+    this.#byPriority.delete(lane.priority);
+    this.#lanes.splice(this.#lanes.indexOf(lane), 1);
+  }
+
   #addLane(priority: number): Lane {
+    if (this.#lanes[0]?.waiters.size === 0) this.#removeLane(this.#lanes[0]);
     const lane: Lane = { priority, waiters: new Set(), backlog: 0 };
     this.#byPriority.set(priority, lane);
     if (priority > (this.#lanes[0]?.priority ?? priority)) this.#lanes.unshift(lane);

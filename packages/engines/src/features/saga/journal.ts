@@ -3,8 +3,8 @@
  */
 import type { SagaLog, SagaRecord } from '@quorate/patterns/transactions';
 import type { StoredRecord } from '../../ports/backend.ts';
+import { sendRequest } from '../../runtime/async/pending-request.ts';
 import { retry } from '../../runtime/async/retry.ts';
-import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { DENIED_MS, isDenied, isTransient } from '../../runtime/errors/classify.ts';
 import { REQUEST_TIMEOUT_MS, withTimeouts } from '../../runtime/intercept.ts';
@@ -217,7 +217,7 @@ export class SagaJournal<Tx, I, R> implements SagaLog<I, R> {
       const mayRecover = isDenied(error, bytes) ? ++denials < DENIED_MS / RETRY_MS : isTransient(error);
       return mayRecover && !this.#lease.hasEnded;
     };
-    const attempt = (): Promise<T> => this.#limiter.run(() => withTimeout(env, timeoutMs, what, send));
+    const attempt = (): Promise<T> => sendRequest(env, { what, limiter: this.#limiter, timeoutMs }, send);
     return retry(env, attempt, { delayMs: RETRY_MS, retryIf });
   }
 }

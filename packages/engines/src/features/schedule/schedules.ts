@@ -1,4 +1,5 @@
 import { ANY, throws } from '@quorate/patterns/base';
+import { sendRequest } from '../../runtime/async/pending-request.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { asUnknown, EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
@@ -166,9 +167,8 @@ export class Schedules<I = unknown, Tx = never> {
     if (previous !== undefined) {
       const previousId = startedIdOf(id, previous.scheduledAt);
       const read = () => queueStoreOf(this.#context).get(queue, [storedIdOf(queue, previousId)], 0);
-      const [job] = await limiters
-        .calls('queue')
-        .run(() => withTimeout(env, timeoutMs, `request for ${subject}`, read));
+      const options = { what: `request for ${subject}`, limiter: limiters.calls('queue'), timeoutMs };
+      const [job] = await sendRequest(env, options, read);
       const message = `schedule ${id} of ${subject} cannot run now, because ${previousId} has not finished: wait for it, cancel it, or set overlap: 'allow'`;
       if (job !== undefined && unfinished.includes(job.state))
         throw new EngineError('refused', message, { reason: 'run-unfinished', outcome: 'not-applied' });

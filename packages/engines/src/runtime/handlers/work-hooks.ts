@@ -1,6 +1,8 @@
 /** Calls the coordinator's options `context`, `around` and `onFailed`. Get it from `context.hooks`. */
+
 import { fieldOf, isPlain, reasonOf } from '@quorate/patterns/base';
 import { PendingSet } from '../async/pending-set.ts';
+import { promiseOf } from '../async/promise-of.ts';
 import { EngineError, invalid, shown } from '../errors/engine-error.ts';
 import { withoutAsyncContext } from '../process/async-context.ts';
 import type { Shutdown } from '../shutdown.ts';
@@ -156,15 +158,6 @@ export class WorkHooks {
     const refusal = Promise.reject(error);
     refusal.catch(ignore);
     return refusal;
-  }
-}
-
-/** Calls `fn` synchronously. */
-function promiseOf<T>(fn: () => T): Promise<Awaited<T>> {
-  try {
-    return Promise.resolve(fn());
-  } catch (error) {
-    return Promise.reject(error);
   }
 }
 

@@ -5,6 +5,7 @@
 import { Instant } from '@quorate/patterns/base';
 import type { CircuitTicket } from '@quorate/patterns/resilience';
 import type { PoolLimits } from '../../ports/backend.ts';
+import { promiseOf } from '../async/promise-of.ts';
 import type { EngineEnv } from '../async/time.ts';
 import { isOutage } from '../errors/classify.ts';
 import { EngineError } from '../errors/engine-error.ts';
@@ -82,7 +83,7 @@ export class GuardedRequest<T> {
     else this.#queued = queue.submit(() => this.#send(request), Math.max(timeoutMs, overloadedMaxMs));
     this.#wasQueued ||= this.#queued !== undefined;
     // After sending, so that the server works in the meantime.
-    if (!this.#isOver) this.#startStep(this.#startedAt);
+    this.#startStep(this.#startedAt);
     return this.result;
   }
 
@@ -95,17 +96,22 @@ export class GuardedRequest<T> {
   }
 
   /** Never rejects. */
-  async #send(request: () => Promise<T>): Promise<void> {
+  #send(request: () => Promise<T>): Promise<void> {
     const { availability } = this.#scope;
     this.#noteSent();
     availability.inFlight += 1;
-    try {
-      this.#resolve(await request());
-    } catch (error) {
-      if (!this.#isOver) this.#reject(isOutage(error) ? this.#failed(error) : error);
-    }
-    availability.inFlight -= 1;
-    this.#end();
+    return promiseOf(request).then(
+      (value) => {
+        this.#resolve(value);
+        availability.inFlight -= 1;
+        this.#end();
+      },
+      (error: unknown) => {
+        if (!this.#isOver) this.#reject(isOutage(error) ? this.#failed(error) : error);
+        availability.inFlight -= 1;
+        this.#end();
+      },
+    );
   }
 
   #noteSent(): void {

@@ -7,6 +7,7 @@ import type { Backend } from '../../ports/backend.ts';
 import type { EngineEnv } from '../async/time.ts';
 import { isOutage } from '../errors/classify.ts';
 import type { Send } from '../intercept.ts';
+import type { StalledRequests } from '../limiter/stalled-requests.ts';
 import type { Warnings } from '../warnings.ts';
 import { OUTAGE_MS, OutageDetector } from './outage-detector.ts';
 import type { PortName, Request } from './request.ts';
@@ -41,14 +42,24 @@ export class HealthMonitor {
     return guard;
   }
 
-  /** Wraps one method of a port, so that its requests are observed. Their errors may be reclassified as transient. */
-  observing(port: PortName, method: string, send: Send): Send {
+  /**
+   * Wraps one method of a port, so that its requests are observed. Their errors may be reclassified as transient.
+   *
+   * @param stalled Bounds the requests on a pool.
+   */
+  observing(port: PortName, method: string, send: Send, stalled?: StalledRequests): Send {
     const { clock } = this.#env;
     const { availability } = this.guard(port);
     // A relay reports its own stalls, and the clock has no table that could be locked.
     const stalls = port === 'outboxes' || port === 'clock' ? undefined : this.#stalls;
     return (...args) => {
-      const response = send(...args);
+      const counted = stalled?.enter(method, args[0]);
+      let response: Promise<unknown> | undefined;
+      try {
+        response = counted?.turn === undefined ? send(...args) : counted.turn.then(() => send(...args));
+      } finally {
+        if (counted !== undefined && typeof response?.then !== 'function') stalled!.leave(counted);
+      }
       // A custom backend may have further methods that return no promise.
       if (typeof response?.then !== 'function') return response;
       const request: Request = { port, method, subject: args[0] };
@@ -58,6 +69,7 @@ export class HealthMonitor {
       if (stalls?.sent(method, sentAt)) this.#warnOfStall(request);
       return response.then(
         (value) => {
+          if (counted !== undefined) stalled!.leave(counted);
           stalls?.responded(method);
           availability.responded(sentAt, clock.monotonic());
           this.#refusals.succeeded(request);
@@ -65,6 +77,7 @@ export class HealthMonitor {
           return value;
         },
         (original: unknown) => {
+          if (counted !== undefined) stalled!.leave(counted);
           const now = clock.monotonic();
           const error = this.#refusals.classify(request, original, now);
           if (isOutage(error)) {

@@ -42,7 +42,7 @@ export function monitored<Tx>(
     if (name === 'meters') return wrapRequests(port, (method, send) => health.observing(name, method, send));
     if (!PORTS.includes(name)) return port;
     return wrapRequests(port, (method, send) => {
-      const observed = health.observing(name as PortName, method, bounded(method, send));
+      const observed = health.observing(name as PortName, method, send, stalled);
       return codecUse?.guard(name as PortName, method, observed) ?? observed;
     });
   };

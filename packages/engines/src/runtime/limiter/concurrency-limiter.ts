@@ -7,6 +7,7 @@
  * resumes from its own promise, and therefore in its own async context.
  */
 import { type ConcurrencyLimit, Gate } from '@quorate/patterns/resilience';
+import { sendRequest } from '../async/pending-request.ts';
 import type { EngineEnv } from '../async/time.ts';
 import { isOutage } from '../errors/classify.ts';
 import { EngineError } from '../errors/engine-error.ts';
@@ -32,9 +33,16 @@ export interface LimiterOptions {
 
 export interface RunOptions extends PermitOptions {
   /** Describes the request in an error message. */
-  readonly what?: string;
+  readonly what?: string | undefined;
   /** The request is shed only if the backend has been silent for this long while it waited. Default 0. */
   readonly shedAfterMs?: number;
+}
+
+/** The state of a limiter at the time when it admitted a request. */
+export interface SentRequest {
+  readonly at: number;
+  readonly responses: number;
+  readonly timeoutRounds: number;
 }
 
 export class ConcurrencyLimiter {
@@ -58,6 +66,10 @@ export class ConcurrencyLimiter {
   get isFull(): boolean {
     const { gate } = this.#source;
     return gate.running >= gate.limit;
+  }
+
+  get parent(): ConcurrencyLimiter | undefined {
+    return this.#options.parent;
   }
 
   /** The number of slots in use. */
@@ -89,33 +101,29 @@ export class ConcurrencyLimiter {
    * Sends `request` when a slot is free. If it is never sent, rejects with a signal's reason, or with `timed-out` and
    * the outcome `not-applied`.
    */
-  async run<T>(request: () => Promise<T>, options: RunOptions = {}): Promise<T> {
-    const permit = this.enter(options);
-    try {
-      if (permit.decided !== undefined) {
-        await permit.decided;
-        this.#checkAdmitted(permit, options);
-      }
-      const { clock } = this.#source.env;
-      const [sentAt, responses, rounds] = [clock.monotonic(), this.#responses, this.#timeouts?.rounds ?? 0];
-      try {
-        const response = await (this.#options.parent?.run(request) ?? request());
-        this.#responded(clock.monotonic() - sentAt);
-        return response;
-      } catch (error) {
-        const at = clock.monotonic();
-        if (!isOutage(error)) this.#responded(at - sentAt);
-        else if (error.code === 'timed-out' || at - sentAt >= SLOW_FAILURE_MS) {
-          // If others were answered meanwhile, only this request or its connection is at fault.
-          if (this.#responses === responses)
-            this.#timeouts = { rounds: Math.max(this.#timeouts?.rounds ?? 0, rounds + 1), at, error };
-          this.record(at - sentAt, true);
-        }
-        throw error;
-      }
-    } finally {
-      permit[Symbol.dispose]();
-    }
+  run<T>(request: () => Promise<T>, options?: RunOptions): Promise<T> {
+    return sendRequest(this.#source.env, { ...options, limiter: this }, request);
+  }
+
+  /** Throws unless the request of a decided permit may be sent. Pass the result to `succeeded` or `failed`. */
+  admit(permit: Permit, options: RunOptions): SentRequest {
+    if (permit.decided !== undefined) this.#checkAdmitted(permit, options);
+    const at = this.#source.env.clock.monotonic();
+    return { at, responses: this.#responses, timeoutRounds: this.#timeouts?.rounds ?? 0 };
+  }
+
+  succeeded(sent: SentRequest): void {
+    this.#responded(this.#source.env.clock.monotonic() - sent.at);
+  }
+
+  failed(sent: SentRequest, error: unknown): void {
+    if (!isOutage(error)) return this.succeeded(sent);
+    const at = this.#source.env.clock.monotonic();
+    if (error.code !== 'timed-out' && at - sent.at < SLOW_FAILURE_MS) return;
+    // If others were answered meanwhile, only this request or its connection is at fault.
+    if (this.#responses === sent.responses)
+      this.#timeouts = { rounds: Math.max(this.#timeouts?.rounds ?? 0, sent.timeoutRounds + 1), at, error };
+    this.record(at - sent.at, true);
   }
 
   #responded(rttMs: number): void {

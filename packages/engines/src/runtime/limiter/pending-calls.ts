@@ -41,14 +41,20 @@ export class PendingCalls {
 
   /** Counts a call until it has settled. Throws like `enter`. */
   run<T>(length: number, call: () => Promise<T>): Promise<T> {
-    const leave = (): void => this.leave(length);
     this.enter(length);
     try {
-      const result = call();
-      result.then(leave, leave);
-      return result;
+      return call().then(
+        (value) => {
+          this.leave(length);
+          return value;
+        },
+        (error: unknown) => {
+          this.leave(length);
+          throw error;
+        },
+      );
     } catch (error) {
-      leave();
+      this.leave(length);
       throw error;
     }
   }

@@ -6,6 +6,7 @@
  * the pool and one of them is like it, and even then one is let through now and then.
  */
 import { after } from '@quorate/env/async';
+import { promiseOf } from '../async/promise-of.ts';
 import type { EngineEnv } from '../async/time.ts';
 import { EngineError } from '../errors/engine-error.ts';
 import { nameOfSubject } from '../intercept.ts';
@@ -17,11 +18,16 @@ const WAIT_MAX_MS = 30_000;
 /** The interval at which a request is repeated regardless. */
 const PROBE_MS = 300_000;
 
-interface Request {
-  /** Its method and its name. */
-  readonly kind: string;
+/** A request that is counted until `leave`. */
+export interface Request {
+  readonly method: string;
+  readonly name: string;
   readonly madeAt: number;
+  /** Set if the request must wait. Resolves when it may be sent. */
+  turn: Promise<void> | undefined;
 }
+
+const kindOf = ({ method, name }: Request): string => `${method} ${name}`;
 
 export class StalledRequests {
   readonly #env: EngineEnv;
@@ -42,58 +48,64 @@ export class StalledRequests {
   }
 
   send<T>(method: string, subject: unknown, send: () => Promise<T>): Promise<T> {
+    const request = this.enter(method, subject);
+    if (request === undefined) return send();
+    const response = request.turn?.then(send) ?? promiseOf(send);
+    const leave = (): void => this.leave(request);
+    response.then(leave, leave);
+    return response;
+  }
+
+  /** For a caller that sends the request itself. Returns undefined if the request is exempt. */
+  enter(method: string, subject: unknown): Request | undefined {
     const name = typeof subject === 'function' ? undefined : nameOfSubject(subject);
     // A request whose first argument is a transaction uses the application's own connection.
-    if (name === undefined) return send();
+    if (name === undefined) return undefined;
     // Renewals end with their lease, and delaying one would lose it.
-    if (method === 'renew') return send();
-    const request: Request = { kind: `${method} ${name}`, madeAt: this.#env.clock.monotonic() };
-    const { kind } = request;
-    if (!this.#mustWait(kind, request.madeAt)) {
-      const response = this.#track(request, send);
-      this.#recent.add(request);
-      return response;
-    }
+    if (method === 'renew') return undefined;
+    const request: Request = { method, name, madeAt: this.#env.clock.monotonic(), turn: undefined };
+    if (this.#mustWait(request, request.madeAt)) request.turn = this.#wait(request);
+    else this.#recent.add(request);
+    return request;
+  }
+
+  /** Call this when the request has settled, or its turn has been rejected. */
+  leave(request: Request): void {
+    if (!this.#recent.delete(request)) this.#removeStalled(request);
+    if (this.#waiting.size > 0) this.#resume(kindOf(request));
+  }
+
+  #wait(request: Request): Promise<void> {
     return new Promise<void>((resolve, reject) => {
       const timer = after(this.#env, WAIT_MAX_MS, () => {
         this.#stopWaiting(request);
-        const message = `request for ${name}: not sent, because an earlier one still occupies a connection: a table or row may be locked`;
+        const message = `request for ${request.name}: not sent, because an earlier one still occupies a connection: a table or row may be locked`;
         reject(new EngineError('timed-out', message, { reason: 'no-response', outcome: 'not-applied' }));
       });
       const resume = (): void => {
         timer[Symbol.dispose]();
         resolve();
       };
-      this.#waiting.getOrInsertComputed(kind, () => new Map()).set(request, resume);
-    }).then(() => this.#track(request, async () => send()));
-  }
-
-  #track<T>(request: Request, send: () => Promise<T>): Promise<T> {
-    const response = send();
-    const ended = (): void => {
-      if (!this.#recent.delete(request)) this.#removeStalled(request);
-      if (this.#waiting.size > 0) this.#resume(request.kind);
-    };
-    Promise.resolve(response).then(ended, ended);
-    return response;
+      this.#waiting.getOrInsertComputed(kindOf(request), () => new Map()).set(request, resume);
+    });
   }
 
   #addStalled(request: Request): void {
-    this.#stalled.getOrInsertComputed(request.kind, () => new Set()).add(request);
+    this.#stalled.getOrInsertComputed(kindOf(request), () => new Set()).add(request);
     this.#stalledCount++;
   }
 
   #removeStalled(request: Request): void {
-    const alike = this.#stalled.get(request.kind)!;
-    alike.delete(request);
-    if (alike.size === 0) this.#stalled.delete(request.kind);
+    const alike = this.#stalled.get(kindOf(request));
+    if (alike?.delete(request) !== true) return;
+    if (alike.size === 0) this.#stalled.delete(kindOf(request));
     this.#stalledCount--;
   }
 
   #stopWaiting(request: Request): void {
-    const alike = this.#waiting.get(request.kind)!;
+    const alike = this.#waiting.get(kindOf(request))!;
     alike.delete(request);
-    if (alike.size === 0) this.#waiting.delete(request.kind);
+    if (alike.size === 0) this.#waiting.delete(kindOf(request));
   }
 
   /** A response can let through requests of its own kind, and those of any kind while the pool has room. */
@@ -108,21 +120,21 @@ export class StalledRequests {
 
   #resumeKind(kind: string, now: number): void {
     for (const [request, send] of this.#waiting.get(kind) ?? []) {
-      if (this.#mustWait(kind, now)) return;
+      if (this.#mustWait(request, now)) return;
       this.#stopWaiting(request);
       this.#addStalled(request);
       send();
     }
   }
 
-  #mustWait(kind: string, now: number): boolean {
+  #mustWait(candidate: Request, now: number): boolean {
     for (const request of this.#recent) {
       if (now - request.madeAt < STALLED_MS) break;
       this.#recent.delete(request);
       this.#addStalled(request);
     }
     if (this.#stalledCount < this.#stalledMax) return false;
-    for (const { madeAt } of this.#stalled.get(kind) ?? []) if (now - madeAt < PROBE_MS) return true;
+    for (const { madeAt } of this.#stalled.get(kindOf(candidate)) ?? []) if (now - madeAt < PROBE_MS) return true;
     return false;
   }
 }

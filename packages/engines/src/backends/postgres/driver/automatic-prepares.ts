@@ -6,7 +6,7 @@
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { stateOf } from '../../../runtime/process/shared-state.ts';
 import type { Warnings } from '../../../runtime/warnings.ts';
-import type { PoolAdapter, Route } from '../../sql/reserved-connection.ts';
+import { type PoolAdapter, type Route, runOn } from '../../sql/reserved-connection.ts';
 import { type PgClient, type PostgresClient, type Query, queryOf } from '../client.ts';
 import { isUnusableStatement } from '../errors.ts';
 import { isInTransaction } from './in-transaction.ts';
@@ -105,41 +105,49 @@ class PreparingSessions {
   }
 
   /** Like `pool.query()`, which does not reveal its connection. */
-  async #runOnAny<T>(send: Send<T>): Promise<T> {
-    const checkout = await this.#pool.borrow(() => {});
-    try {
-      return await this.#runOn(checkout.client as PgClient, send);
-    } catch (error) {
-      checkout.failed(error);
-      throw error;
-    } finally {
-      checkout.release();
-    }
+  #runOnAny<T>(send: Send<T>): Promise<T> {
+    const runOnSession = (connection: PostgresClient): Promise<T> => this.#runOn(connection as PgClient, send);
+    return this.#pool.borrow(() => {}).then((checkout) => runOn(checkout, runOnSession, () => checkout.release()));
   }
 
-  async #runOn<T>(connection: PgClient, send: Send<T>): Promise<T> {
-    const [automatic, { clock }] = [this.#automatic, this.#env];
+  #runOn<T>(connection: PgClient, send: Send<T>): Promise<T> {
+    const automatic = this.#automatic;
     const session = stateOf(connection, PgSession);
-    if (automatic !== undefined && !(session.isDirect ?? (await leadsToServer(connection))))
-      automatic.isDisabled = true;
+    if (automatic === undefined || session.isDirect === true) return this.#runWithFreshPlans(connection, session, send);
+    return leadsToServer(connection).then((isDirect) => {
+      automatic.isDisabled ||= !isDirect;
+      return this.#runWithFreshPlans(connection, session, send);
+    });
+  }
+
+  #runWithFreshPlans<T>(connection: PgClient, session: PgSession, send: Send<T>): Promise<T> {
     if (!this.prepares(connection)) return send(connection);
-    session.plansSince ??= clock.monotonic();
-    if (session.plansUsedMs >= REPLAN_AFTER_MS || clock.monotonic() - session.plansSince > this.#planAgeMaxMs) {
-      session.plansUsedMs = 0;
-      session.plansSince = clock.monotonic();
-      // Some compatible servers lack this command. A broken connection fails the statement too.
-      await connection.query('discard plans').catch(() => {});
-    }
+    const now = this.#env.clock.monotonic();
+    session.plansSince ??= now;
+    if (session.plansUsedMs < REPLAN_AFTER_MS && now - session.plansSince <= this.#planAgeMaxMs)
+      return this.#runPrepared(connection, session, send);
+    session.plansUsedMs = 0;
+    session.plansSince = now;
+    const run = (): Promise<T> => this.#runPrepared(connection, session, send);
+    // Some compatible servers lack this command. A broken connection fails the statement too.
+    return connection.query('discard plans').then(run, run);
+  }
+
+  #runPrepared<T>(connection: PgClient, session: PgSession, send: Send<T>): Promise<T> {
+    const { clock } = this.#env;
     const sentAt = clock.monotonic();
-    try {
-      return await send(connection);
-    } catch (error) {
-      if (automatic === undefined || !isUnusableStatement(error)) throw error;
-      // The server has not executed the statement, so it is safe to send it again.
-      automatic.isDisabled = true;
-      return await send(connection);
-    } finally {
-      session.plansUsedMs += clock.monotonic() - sentAt;
-    }
+    return send(connection).then(
+      (result) => {
+        session.plansUsedMs += clock.monotonic() - sentAt;
+        return result;
+      },
+      (error: unknown) => {
+        session.plansUsedMs += clock.monotonic() - sentAt;
+        if (this.#automatic === undefined || !isUnusableStatement(error)) throw error;
+        // The server has not executed the statement, so it is safe to send it again.
+        this.#automatic.isDisabled = true;
+        return send(connection);
+      },
+    );
   }
 }

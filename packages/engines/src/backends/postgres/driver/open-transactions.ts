@@ -2,6 +2,7 @@
  * Keeps Quorate's statements off connections that the application has returned to a `pg.Pool` inside a transaction.
  * Writes on those would be acknowledged, and later rolled back. The transaction itself is left alone.
  */
+import { promiseOf } from '../../../runtime/async/promise-of.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { stateOf } from '../../../runtime/process/shared-state.ts';
 import { connectionsMax, has, hasOnlyOne } from '../../sql/pool.ts';
@@ -66,11 +67,17 @@ export class OpenTransactions {
   }
 
   /** Checks out a connection that is outside a transaction. */
-  async connect(): Promise<PooledConnection> {
+  connect(): Promise<PooledConnection> {
+    const checkout = promiseOf(() => this.#pool.connect() as Promise<PooledConnection>);
+    return checkout.then((connection) =>
+      this.#suspects.has(connection) ? this.#skipSuspects(connection) : connection,
+    );
+  }
+
+  async #skipSuspects(first: PooledConnection): Promise<PooledConnection> {
     const skipped: PooledConnection[] = [];
     try {
-      for (;;) {
-        const connection = (await this.#pool.connect()) as PooledConnection;
+      for (let connection = first; ; connection = (await this.#pool.connect()) as PooledConnection) {
         if (!this.#suspects.has(connection)) return connection;
         connection.on('error', ignore);
         if (connection.readyForQuery === false) await connection.query('').catch(ignore);

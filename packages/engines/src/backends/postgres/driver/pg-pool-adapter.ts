@@ -1,4 +1,5 @@
 /** Lets a `ReservedConnection` check connections out of a `pg.Pool`. */
+import { promiseOf } from '../../../runtime/async/promise-of.ts';
 import { stateOf } from '../../../runtime/process/shared-state.ts';
 import { connectionsMax, has, spareConnections } from '../../sql/pool.ts';
 import type { Checkout, PoolAdapter } from '../../sql/reserved-connection.ts';
@@ -50,8 +51,8 @@ export function adaptPgPool(client: PostgresClient): PoolAdapter<PostgresClient>
   const [size, queue] = [connectionsMax(client), pool._pendingQueue];
   if (size === undefined || !has(client, 'totalCount')) return undefined;
   if (!Array.isArray(queue)) throw lacksField('pg', '_pendingQueue', 'renew leases ahead of a backlog');
-  const borrow = async (onUnusable: () => void): Promise<Checkout<PostgresClient>> =>
-    new PgCheckout(await connectOutsideTransaction(pool), onUnusable);
+  const borrow = (onUnusable: () => void): Promise<Checkout<PostgresClient>> =>
+    promiseOf(() => connectOutsideTransaction(pool)).then((connection) => new PgCheckout(connection, onUnusable));
   return {
     size,
     get isEnding() {

@@ -107,13 +107,18 @@ export class PostgresLeases implements LeaseStore {
     return Promise.all(requests.map((request) => this.#connection.acquire(request, () => resultOf(request))));
   }
 
-  async #acquire(request: AcquireRequest, queue: WaitQueue | undefined): Promise<AcquireResult> {
+  #acquire(request: AcquireRequest, queue: WaitQueue | undefined): Promise<AcquireResult> {
+    const { name, attempt, ttlMs } = request;
+    if (this.#known.peek(name) !== true || queue?.isContended(name) === true) return this.#acquireAny(request, queue);
+    return this.#query(this.#sql.acquireKnown, [name, attempt, ttlMs]).then((rows) =>
+      rows.length === 0 ? this.#acquireAny(request, queue) : this.#resultOf(request, rows[0]),
+    );
+  }
+
+  /** Also creates the name's row, or joins its wait queue. */
+  async #acquireAny(request: AcquireRequest, queue: WaitQueue | undefined): Promise<AcquireResult> {
     const { name, attempt, ttlMs, waits, renews } = request;
     const params = [name, attempt, ttlMs];
-    if (this.#known.peek(name) === true && queue?.isContended(name) !== true) {
-      const [row] = await this.#query(this.#sql.acquireKnown, params);
-      if (row !== undefined) return this.#resultOf(request, row);
-    }
     // Without a subscriber, a waiter joins the queue only once it can be notified.
     const canListen = this.#automatic === undefined || (renews === true && queue?.subscription.isLive === true);
     if (queue === undefined || !waits || !canListen)
@@ -145,17 +150,15 @@ export class PostgresLeases implements LeaseStore {
   }
 
   /** Without a `subscriber`, locks must also work for a role that cannot use the table of wait queues. */
-  async #withQueueIfAllowed<T>(send: (queue: WaitQueue | undefined) => Promise<T>): Promise<T> {
-    try {
-      return await send(this.#queue);
-    } catch (error) {
+  #withQueueIfAllowed<T>(send: (queue: WaitQueue | undefined) => Promise<T>): Promise<T> {
+    return send(this.#queue).catch(async (error: unknown) => {
       const isDenied =
         error instanceof EngineError && (error.code === 'not-prepared' || error.reason === 'permission-denied');
       if (!isDenied || this.#automatic === undefined || this.#queue === undefined) throw error;
       const result = await send(undefined);
       this.#queue = undefined;
       return result;
-    }
+    });
   }
 
   async *#released(attempt: string, signal: AbortSignal): AsyncGenerator<void, void> {
@@ -180,14 +183,13 @@ export class PostgresLeases implements LeaseStore {
   }
 
   release(name: string, attempt: string): Promise<boolean> {
-    const send = async (queue: WaitQueue | undefined): Promise<boolean> =>
+    const send = (queue: WaitQueue | undefined): Promise<boolean> =>
       queue === undefined
-        ? (await this.#query(this.#sql.release, [name, attempt])).length > 0
+        ? this.#query(this.#sql.release, [name, attempt]).then((rows) => rows.length > 0)
         : queue.release(name, attempt, this.#automatic?.courtesy.pauseAfter(attempt));
-    return this.#connection.release(attempt, async () => {
-      const wasKnown = await this.#withQueueIfAllowed(send);
-      await this.#unused.tidy();
-      return wasKnown;
+    return this.#connection.release(attempt, () => {
+      const released = this.#withQueueIfAllowed(send);
+      return this.#unused.isDue ? released.then((wasKnown) => this.#unused.tidy().then(() => wasKnown)) : released;
     });
   }
 

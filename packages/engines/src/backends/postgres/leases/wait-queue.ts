@@ -161,16 +161,26 @@ export class WaitQueue {
    *
    * @param pause If set, the lease stays free until the promise from `pause` settles, and is handed over only then.
    */
-  async release(name: string, attempt: string, pause?: () => Promise<void>): Promise<boolean> {
+  release(name: string, attempt: string, pause?: () => Promise<void>): Promise<boolean> {
     const wasQueued = this.#waiters.delete(attempt);
     // Unless a waiter is expected, this tries the `release` statement first, because it is cheaper to plan than
     // `handOver`.
-    const isDirect = this.#contended.has(name) && pause === undefined;
-    const [released] = isDirect ? [] : await this.#query(this.#sql.release, [name, attempt]);
-    if (released?.['awaited'] === false) {
+    if (this.#contended.has(name) && pause === undefined) return this.#handOver(name, attempt, wasQueued);
+    return this.#query(this.#sql.release, [name, attempt]).then(([released]) => {
+      if (released?.['awaited'] !== false) return this.#handOver(name, attempt, wasQueued, released, pause);
       this.#contended.set(name, false);
       return true;
-    }
+    });
+  }
+
+  /** @param released The row of the `release` statement, if that has released the lease. */
+  async #handOver(
+    name: string,
+    attempt: string,
+    wasQueued: boolean,
+    released?: Row,
+    pause?: () => Promise<void>,
+  ): Promise<boolean> {
     if (released !== undefined) await pause?.();
     const [handed] = await this.#query(this.#sql.handOver, [name, attempt, TURN_MS]);
     this.#contended.set(name, handed?.['passed'] === true || released !== undefined);

@@ -37,6 +37,9 @@ union all select false, false, ${msUntil('greatest(tat, clock_timestamp())')} fr
   };
 }
 
+/** Adds the usage to a result, if the caller wants it. */
+type Report = (result: ConsumeResult, debtMs: number) => ConsumeResult;
+
 export class TokenBuckets {
   readonly #query: Query;
   readonly #sql: ReturnType<typeof statementsFor>;
@@ -48,7 +51,7 @@ export class TokenBuckets {
     this.#unused = unusedRowsOf(query, tables.meter, 'tat');
   }
 
-  async consume(
+  consume(
     name: string,
     amount: number,
     limit: TokenBucket,
@@ -56,14 +59,19 @@ export class TokenBuckets {
     withUsage: boolean,
   ): Promise<ConsumeResult> {
     const [costMs, burstMs] = [(amount / limit.perSecond) * 1000, (limit.burst / limit.perSecond) * 1000];
-    const report = (result: ConsumeResult, debtMs: number): ConsumeResult =>
-      withUsage ? { ...result, ...tokenBucketUsage(limit, debtMs) } : result;
+    const report: Report = (result, debtMs) => (withUsage ? { ...result, ...tokenBucketUsage(limit, debtMs) } : result);
     // A caller that reserves has just been denied.
-    if (!ahead) {
-      const take = withUsage ? this.#sql.takeWithDebt : this.#sql.take;
-      const [row] = await this.#query(take, [name, costMs, burstMs - costMs + ROUNDING_MS]);
-      if (row !== undefined) return report({ waitMs: 0 }, Number(row['debt']));
-    }
+    if (ahead) return this.#charge(name, costMs, burstMs, true, report);
+    const take = withUsage ? this.#sql.takeWithDebt : this.#sql.take;
+    return this.#query(take, [name, costMs, burstMs - costMs + ROUNDING_MS]).then(([row]) =>
+      row === undefined
+        ? this.#charge(name, costMs, burstMs, false, report)
+        : report({ waitMs: 0 }, Number(row['debt'])),
+    );
+  }
+
+  /** Handles every case: a new row, a denial and a reservation. */
+  async #charge(name: string, costMs: number, burstMs: number, ahead: boolean, report: Report): Promise<ConsumeResult> {
     const attempt = async (): Promise<{ isCharged: boolean; debtMs: number } | undefined> => {
       const [row] = await this.#query(this.#sql.consume, [name, costMs, burstMs, ahead]);
       if (row?.['created'] === true) this.#unused.addedNow(name);

@@ -5,7 +5,7 @@
 
 import { type JobCondition, meets } from '../../../ports/job-condition.ts';
 import type { QueueJobState, StoredQueueJob } from '../../../ports/queue-store.ts';
-import { withTimeout } from '../../../runtime/async/time.ts';
+import { sendRequest } from '../../../runtime/async/pending-request.ts';
 import type { Context } from '../../../runtime/context.ts';
 import { REQUEST_TIMEOUT_MS } from '../../../runtime/intercept.ts';
 import { storedIdsOf } from '../../queue-jobs/job-ids.ts';
@@ -97,6 +97,10 @@ export async function deleteJobsAddedUntil(
 function targetOf(context: Context<unknown>, name: string): BulkTarget {
   const { env, limiters, values } = context;
   const request: BulkTarget['request'] = (send) =>
-    limiters.calls('queue').run(() => withTimeout(env, REQUEST_TIMEOUT_MS, `request for queue ${name}`, send));
+    sendRequest(
+      env,
+      { what: `request for queue ${name}`, limiter: limiters.calls('queue'), timeoutMs: REQUEST_TIMEOUT_MS },
+      send,
+    );
   return { env, values, name, store: queueStoreOf(context), request };
 }
