@@ -102,6 +102,7 @@ const UNLINKED: readonly PropertyKey[] = [
   'hadWaiters',
   'renewalLagMs',
   'claimWaiter',
+  'routeOf',
   'released',
   'watch',
   'wakeups',

@@ -72,6 +72,31 @@ export function testQueues(connect: () => Promise<Client>): void {
 
   const openLater = () => openAt(() => Date.now() + HOUR_MS);
 
+  test('a sole producer adds without reading, and stays behind the jobs of another', async () => {
+    const requests: string[] = [];
+    const wallMs = Date.now();
+    const first = await openAt(
+      () => wallMs,
+      intercepted((name) => requests.push(name)),
+    );
+    const second = await open();
+    const queue = first.queue<number>('sole producer');
+    await queue.add(0);
+    requests.length = 0;
+    for (const number of [1, 2]) await queue.add(number);
+    expect(requests).toEqual(['txn', 'txn']);
+    await second.queue('sole producer').addMany([{ data: 3 }, { data: 4 }]);
+    await second.queue('sole producer').add(5);
+    for (const number of numbers(6, 20)) await queue.add(number);
+    expect(await claimNumbers(second, 'sole producer', 30)).toEqual(numbers(0, 20));
+  });
+
+  test('a sole producer stops exactly at queueBacklogMax', async () => {
+    const queue = (await open({ queueBacklogMax: 3 })).queue('sole backlog');
+    for (const number of numbers(0, 3)) await queue.add(number);
+    await expect(queue.add(3)).rejects.toMatchObject({ reason: 'overloaded', outcome: 'not-applied' });
+  });
+
   /** Adds 200 jobs, and starts a claim of the first 50 that stalls between its reservation and its write. */
   async function stallClaim(name: string, nowMs: number) {
     await (await open()).queue<number>(name).addMany(numbers(0, 200).map((data) => ({ data })));

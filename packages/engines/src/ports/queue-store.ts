@@ -302,6 +302,13 @@ export interface QueueStore<Tx = never> extends JournalStore<Tx> {
    * number. It sends no request. Only a store with several servers has it.
    */
   declareShards?(queue: string, count: number): void;
+  /** True if concurrent calls that each add one job should be merged into one `add`, to save round trips. */
+  readonly prefersBatches?: boolean;
+  /**
+   * Returns the same number for jobs that `add` sends to the same servers. Only those are merged, so that a failed
+   * server affects no other job. It sends no request.
+   */
+  routeOf?(queue: string, job: NewQueueJob): number;
   /**
    * Stores all jobs in order, or none. A job whose id exists is skipped, so the call can be repeated. The ids and
    * dedupe keys of one call are distinct.

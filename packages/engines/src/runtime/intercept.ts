@@ -12,6 +12,7 @@ export const LOCAL_METHODS: readonly PropertyKey[] = [
   'renewalLagMs',
   'declareShards',
   'claimWaiter',
+  'routeOf',
 ] satisfies (keyof LeaseStore | keyof QueueStore)[];
 
 /** Port methods that return a stream. */

@@ -39,11 +39,11 @@ test('an aborted item is not sent, and its error tells whether it had been', asy
   expect({ sent: sent(), queued: batcher.queued }).toEqual({ sent: 'a cd', queued: 0 });
 });
 
-test('a batch that is full or has waited too long does not wait for requests that hang', async () => {
+test('a batch that has waited too long does not wait for requests that hang', async () => {
   const env = new ManualTime();
-  const { batcher, sent } = setUp({ concurrentMax: 1, itemsMax: 2, waitMax: { env, ms: 50 } });
+  const { batcher, sent } = setUp({ concurrentMax: () => 1, itemsMax: 2, waitMax: { env, ms: () => 50 } });
   for (const item of 'abcd') void batcher.add(item);
-  expect(sent()).toBe('a bc');
+  expect(sent()).toBe('a');
   await env.advance(50);
   expect(sent()).toBe('a bc d');
 });

@@ -12,14 +12,14 @@ export interface BatcherOptions<Item, Result> {
   abortError?(reason: unknown, wasSent: boolean): unknown;
   /** Postpones sending, so that more items can join. By default a lone item is sent immediately. */
   readonly defer?: ((task: () => void) => void) | undefined;
-  /** With this many batches in flight, items wait and form the next batch. */
-  readonly concurrentMax?: number;
+  /** With this many batches in flight, items wait and form the next batch. A function is asked each time. */
+  readonly concurrentMax?: number | (() => number);
   /** The maximum number of items in a batch. */
   readonly itemsMax?: number;
   /** The maximum sum of the sizes in a batch. A larger item is sent alone. */
   readonly sizeMax?: number;
-  /** Lets a batch exceed `concurrentMax` once it has `itemsMax` items or has waited `ms`, in case requests hang. */
-  readonly waitMax?: { readonly env: TimeEnv; readonly ms: number };
+  /** Lets a batch exceed `concurrentMax` once no batch has been sent for `ms()`, in case requests hang. */
+  readonly waitMax?: { readonly env: TimeEnv; ms(): number };
 }
 
 interface Entry<Item, Result> {
@@ -115,9 +115,9 @@ export class Batcher<Item, Result> {
   }
 
   #sendReady(): void {
-    const { concurrentMax = Infinity, itemsMax = Infinity, waitMax } = this.#options;
-    this.#sendUpTo(waitMax !== undefined && this.queued >= itemsMax ? Infinity : concurrentMax);
-    if (waitMax !== undefined && this.queued > 0) this.#timer ??= after(waitMax.env, waitMax.ms, () => this.flush());
+    const { concurrentMax = Infinity, waitMax } = this.#options;
+    this.#sendUpTo(typeof concurrentMax === 'number' ? concurrentMax : concurrentMax());
+    if (waitMax !== undefined && this.queued > 0) this.#timer ??= after(waitMax.env, waitMax.ms(), () => this.flush());
   }
 
   #sendUpTo(concurrentMax: number): void {

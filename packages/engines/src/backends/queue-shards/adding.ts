@@ -52,6 +52,12 @@ function entryOf(shards: ShardSet, job: NewQueueJob): Entry {
   return { job: keepsId ? job : { ...job, id: shards.idIn(shard, id) }, shard, identity, home: home ?? shard };
 }
 
+/** Returns a number that stands for the shard and the home shard of a job. */
+export function shardsNumberOf(shards: ShardSet, job: NewQueueJob): number {
+  const { shard, home } = entryOf(shards, job);
+  return shard * shards.names.length + home;
+}
+
 const isDisplaced = ({ shard, home }: Entry): boolean => shard !== home;
 const isOpen = ({ outcome }: Entry): boolean => outcome === undefined;
 const homesOf = (entries: readonly Entry[]): number[] => entries.map(({ home }) => home);

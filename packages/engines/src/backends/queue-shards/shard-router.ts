@@ -9,6 +9,7 @@ import { Precondition } from '../../runtime/async/precondition.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { type Send, viewOf, wrapRequests } from '../../runtime/intercept.ts';
+import { shardsNumberOf } from './adding.ts';
 import { ShardSet } from './shard-set.ts';
 import { type ShardStore, shardNamed } from './shard-store.ts';
 import { type ShardedQueue, shardedQueue } from './sharded-queue.ts';
@@ -34,6 +35,10 @@ export class ShardRouter {
     const own: Partial<QueueStore> = {
       names: async () => [...new Set((await store.queues.names()).map((name) => shardNamed(name)?.queue ?? name))],
       declareShards: (queue, count) => void this.#routeOf(queue, count),
+      routeOf: (queue, job) => {
+        const route = this.#routes.get(queue);
+        return route === undefined ? 0 : shardsNumberOf(route.shards, job);
+      },
       claimWaiter: (queue, listener) => {
         const waiter = this.#routes.has(queue) ? undefined : store.queues.claimWaiter?.(queue, listener);
         // A queue with shards has no waiting claims, because one claim cannot wait on several servers. `#routes` is

@@ -14,7 +14,16 @@ import { type ShardSet, sumOf } from './shard-set.ts';
  * without knowing a job's shard: wake-ups, for example, carry the name of the whole queue. The `Transactional` ones
  * need transactions, which no backend with shards has.
  */
-type Unrouted = 'names' | 'wakeups' | 'endings' | 'outputs' | 'announceReply' | 'declareShards' | 'claimWaiter';
+type Unrouted =
+  | 'names'
+  | 'wakeups'
+  | 'endings'
+  | 'outputs'
+  | 'announceReply'
+  | 'declareShards'
+  | 'claimWaiter'
+  | 'prefersBatches'
+  | 'routeOf';
 type Transactional = 'completeWithin' | 'pin' | 'appendWithin' | 'payloadWithin' | 'jobsOfKey' | 'idsWithPrefix';
 
 /**

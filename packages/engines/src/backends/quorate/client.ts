@@ -45,7 +45,11 @@ interface RangeOptions {
   readonly maxCreateRevision?: number;
 }
 
-export type Compare = { readonly key: Uint8Array; readonly result: 'equal' | 'greater' | 'less' } & (
+export type Compare = {
+  readonly key: Uint8Array;
+  readonly rangeEnd?: Uint8Array;
+  readonly result: 'equal' | 'greater' | 'less';
+} & (
   | { readonly target: 'create' | 'mod'; readonly operand: number }
   | { readonly target: 'value'; readonly operand: Uint8Array }
 );

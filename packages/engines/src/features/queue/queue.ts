@@ -1,5 +1,5 @@
 import type { AddedIds, FinishedJobState, NewQueueJob, QueueJobState, QueueStore } from '../../ports/queue-store.ts';
-import { withTimeout } from '../../runtime/async/time.ts';
+import { sendRequest } from '../../runtime/async/pending-request.ts';
 import type { Context } from '../../runtime/context.ts';
 import { type EngineError, invalid } from '../../runtime/errors/engine-error.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
@@ -94,8 +94,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     this.schemaOutputs = schema;
     this.#resultSchema = options.result === undefined ? undefined : checkSchema(options.result);
     this.#timeoutMs = checkAbove('timeoutMs', options.timeoutMs ?? REQUEST_TIMEOUT_MS, 0);
-    const request = <T>(send: () => Promise<T>, timeoutMs: number): Promise<T> => this.#request(send, timeoutMs);
-    this.#producer = new Producer({ context, name, store: this.#store, timeoutMs: this.#timeoutMs, request });
+    this.#producer = new Producer({ context, name, store: this.#store, timeoutMs: this.#timeoutMs });
     const intake = (): Intake | undefined => this.#intake;
     this.#adder = new JobAdder({ context, name, schema, producer: this.#producer, isInternal, intake });
     this.#hasShards = declareShards(context, this.name, options.shards);
@@ -428,8 +427,9 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
    * Sends a request through the concurrency limiter. The timeout starts only once the limiter admits the request, so
    * waiting behind a burst of calls does not count towards it.
    */
-  #request<T>(send: () => Promise<T>, timeoutMs: number = this.#timeoutMs): Promise<T> {
+  #request<T>(send: () => Promise<T>): Promise<T> {
     const { env, limiters } = this.#context;
-    return limiters.calls('queue').run(() => withTimeout(env, timeoutMs, `request for queue ${this.name}`, send));
+    const what = `request for queue ${this.name}`;
+    return sendRequest(env, { what, limiter: limiters.calls('queue'), timeoutMs: this.#timeoutMs }, send);
   }
 }

@@ -39,7 +39,6 @@ import { MERGED_COUNT_MAX } from '../../../ports/queue-store.ts';
 import { randomId } from '../../../runtime/random-id.ts';
 import type { LeaseConnection } from '../../sql/lease-connection.ts';
 import type { Lane } from '../../sql/reserved-connection.ts';
-import { AddBatcher } from '../../support/queues/add-batcher.ts';
 import type { MysqlClient, Query } from '../client.ts';
 import { queryWithin } from '../driver/in-transaction.ts';
 import { endIfStalled } from '../driver/session-timeouts.ts';
@@ -72,12 +71,12 @@ export interface MysqlQueueOptions extends ProducerOptions {
 const IS_UNCLAIMED = `${IS_QUEUED} and last_start is null`;
 
 export class MysqlQueues implements QueueStore<MysqlClient> {
+  readonly prefersBatches = true;
   readonly #options: MysqlQueueOptions;
   readonly #producer: Producer;
   readonly #mergedQuery: Query;
   readonly #workerQuery: Query;
   readonly #renewalQuery: Query;
-  readonly #batcher: AddBatcher;
   readonly #local: LocalWakeups;
 
   constructor(options: MysqlQueueOptions) {
@@ -86,7 +85,6 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
     this.#producer = new Producer(options);
     this.#mergedQuery = mergedSelects(options.query);
     this.#workerQuery = options.queryIn('other');
-    this.#batcher = new AddBatcher(options.env, (queue, jobs) => this.#add(queue, jobs));
     this.#renewalQuery = options.queryIn('renewal');
   }
 
@@ -98,11 +96,8 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
     return this.#table(queue, limit <= MERGED_COUNT_MAX ? this.#mergedQuery : undefined);
   }
 
-  add(queue: string, jobs: readonly NewQueueJob[], tx?: MysqlClient): Promise<AddedIds> {
-    return tx === undefined ? this.#batcher.add(queue, jobs) : this.#producer.addWithin(tx, queue, jobs);
-  }
-
-  async #add(queue: string, jobs: readonly NewQueueJob[]): Promise<AddedIds> {
+  async add(queue: string, jobs: readonly NewQueueJob[], tx?: MysqlClient): Promise<AddedIds> {
+    if (tx !== undefined) return this.#producer.addWithin(tx, queue, jobs);
     const ids = await this.#producer.add(queue, jobs);
     this.#local.notify(queue);
     return ids;

@@ -43,7 +43,6 @@ import type { Warnings } from '../../../runtime/warnings.ts';
 import { inLockOrder, mayCollide, untilUnlocked } from '../../sql/colliding-jobs.ts';
 import { termPrefixOf } from '../../sql/job-index.ts';
 import type { LeaseConnection } from '../../sql/lease-connection.ts';
-import { AddBatcher } from '../../support/queues/add-batcher.ts';
 import { endingsIn, joinedEndings } from '../../support/queues/ending-lines.ts';
 import { checkCursor, invalidCursor, jobStopping } from '../../support/queues/queue-limits.ts';
 import { isOnePlainJob } from '../../support/queues/queue-short-paths.ts';
@@ -98,6 +97,7 @@ const CURSOR = /^([a-z-]+) (-?[0-4]?\d{1,18}) (\d{4,5}-\d\d-\d\dT[\d:.+-]+) (\d{
 const KEY_CURSOR = /^(line|slot) (-?infinity|\d{4,5}-\d\d-\d\dT[\d:.+-]+) (\d{1,18})$/;
 
 export class PostgresQueues implements QueueStore<PostgresClient> {
+  readonly prefersBatches = true;
   readonly hasIntake: boolean = true;
   readonly #env: EngineEnv;
   readonly #tables: Tables;
@@ -116,7 +116,6 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
   /** Sends frequent statements, prepared if possible, because planning them takes as long as running them. */
   readonly #batchQuery: BatchQuery;
   readonly #claims: PostgresClaims;
-  readonly #batcher: AddBatcher;
   readonly #wakeups: Wakeups;
 
   constructor({ env, warnings, client, connection, tables, wakeups, prepares }: PostgresQueueOptions) {
@@ -138,7 +137,6 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
       applicationBatch: this.#batchQuery,
     });
     this.#floors = new ScanFloors(env, this.#workerQuery, this.#sql.probe());
-    this.#batcher = new AddBatcher(env, (queue, jobs) => this.#add(queue, jobs));
     this.#wakeups = wakeups;
     this.#claims = new PostgresClaims({
       tables,
@@ -150,11 +148,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     });
   }
 
-  add(queue: string, jobs: readonly NewQueueJob[], tx?: PostgresClient): Promise<AddedIds> {
-    return tx === undefined ? this.#batcher.add(queue, jobs) : this.#add(queue, jobs, tx);
-  }
-
-  async #add(queue: string, jobs: readonly NewQueueJob[], tx?: PostgresClient): Promise<AddedIds> {
+  async add(queue: string, jobs: readonly NewQueueJob[], tx?: PostgresClient): Promise<AddedIds> {
     const insertion = this.#insertion(queue, jobs, tx !== undefined);
     const [row] = await (tx === undefined
       ? this.#insert(queue, jobs, insertion)

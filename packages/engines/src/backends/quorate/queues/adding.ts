@@ -13,13 +13,14 @@ import { fingerprintOf } from '../../../runtime/fingerprint.ts';
 import { admit, idsToAdmit, usedIdsOf } from '../../queue-model/admission.ts';
 import type { Job } from '../../queue-model/job.ts';
 import { created, debounced, isStopping } from '../../queue-model/transitions.ts';
-import { type Operation, type Reply, text } from '../client.ts';
+import { type Compare, type Operation, type Reply, text } from '../client.ts';
 import { BUNDLE_JOBS, canBundle, positioned, scanIndex } from './bundles.ts';
 import { copyOf, isSmall } from './copies.ts';
 import { type Change, change, inRequests } from './directory.ts';
-import { type Candidate, canTake, handingOver, readCandidates } from './handovers.ts';
+import { type Candidate, canTake, handingOver, isQuietSince, readCandidates } from './handovers.ts';
 import { CONFLICTS_MAX, contended, type JobTable } from './job-table.ts';
 import { bundleWrites, jobWrites } from './job-writes.ts';
+import type { AddHistory, LastAdd } from './last-adds.ts';
 import { BACKLOG, dedupeKey, ifShort, positionOf } from './layout.ts';
 
 /**
@@ -81,8 +82,24 @@ function additionsIn(chunk: string): Addition[] {
 const takenOver = (): EngineError =>
   new EngineError('unavailable', 'Quorate: adding the jobs took so long that another process has taken over');
 
-export async function addJobs(table: JobTable, specs: readonly NewQueueJob[], backlogMax: number): Promise<AddedIds> {
+/** Whether storing the job depends on no other job. */
+const isIndependent = (spec: NewQueueJob): boolean =>
+  spec.isNamed !== true && spec.dedupeKey === undefined && idsToAdmit([spec]).length === 0;
+
+export async function addJobs(
+  table: JobTable,
+  specs: readonly NewQueueJob[],
+  backlogMax: number,
+  history: AddHistory,
+): Promise<AddedIds> {
   const { directory, now } = table;
+  const single = specs.length === 1 && isIndependent(specs[0]!) ? specs[0] : undefined;
+  const last = history.take(now);
+  if (single !== undefined && last !== undefined && last.backlog < backlogMax) {
+    const isStored = await insertAfter(table, single, last, isQuietSince(table, last.revision), history);
+    history.checked(isStored);
+    if (isStored) return [single.id];
+  }
   const batchId = specs.length > 1 ? fingerprintOf([specs.map(({ id }) => id).join()]) : '';
   const [backlog, earlier, former, candidates] = await Promise.all([
     scanIndex(directory, BACKLOG, { limit: 0 }),
@@ -103,6 +120,10 @@ export async function addJobs(table: JobTable, specs: readonly NewQueueJob[], ba
     );
   await table.tryDelete(former.filter(({ job }) => replaced.has(job)));
   const { revision } = earlier === undefined ? backlog : (JSON.parse(earlier.value) as Batch);
+  if (single !== undefined && candidates.length === 0) {
+    await insertAfter(table, single, { revision, backlog: backlog.count, countedAt: now }, [], history);
+    return [single.id];
+  }
   const additions = specs.map((spec, index) => ({
     job: created(spec, { now, position: positionOf(revision, index) }),
     data: spec.data,
@@ -147,6 +168,21 @@ async function checkOvertaken(table: JobTable, specs: readonly NewQueueJob[], ha
     found.map(({ job }) => job),
   );
   if (used !== undefined) throw new UsedIdsError(used, hasOthers);
+}
+
+/** Stores an independent job behind those up to `known.revision`. Returns false, and does nothing, if `guard` fails. */
+async function insertAfter(
+  table: JobTable,
+  spec: NewQueueJob,
+  known: LastAdd,
+  guard: readonly Compare[],
+  history: AddHistory,
+): Promise<boolean> {
+  const job = created(spec, { now: table.now, position: positionOf(known.revision, 0) });
+  const { change } = insertion(table, { job, data: spec.data, replaces: false });
+  const committed = await table.directory.commit(guard, [change], [table.wakeUp]);
+  if (committed !== undefined) history.added({ ...known, revision: committed.revision, backlog: known.backlog + 1 });
+  return committed !== undefined;
 }
 
 const requestsOf = (insertions: readonly Insertion[]): Change[][] => inRequests(insertions.map((each) => each.change));

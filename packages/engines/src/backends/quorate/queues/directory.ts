@@ -186,6 +186,12 @@ export class Directory {
     return { key: this.#bytes(key), target: 'mod', result: 'equal', operand: revision };
   }
 
+  /** Returns a comparison that succeeds unless a key that starts with `prefix` was written after `revision`. */
+  noneAfter(prefix: string, revision: number): Compare {
+    const rangeEnd = endOf(this.#prefix + prefix);
+    return { key: this.#bytes(prefix), rangeEnd, target: 'mod', result: 'less', operand: revision + 1 };
+  }
+
   exists(key: string): Compare {
     return { key: this.#bytes(key), target: 'mod', result: 'greater', operand: 0 };
   }

@@ -11,7 +11,7 @@ import type { QueueClaimRequest } from '../../../ports/queue-store.ts';
 import { type Job, timeKey } from '../../queue-model/job.ts';
 import { claimed } from '../../queue-model/transitions.ts';
 import { parseTagged, taggedJson } from '../../support/format-tag.ts';
-import type { Operation } from '../client.ts';
+import type { Compare, Operation } from '../client.ts';
 import { change, type Entry } from './directory.ts';
 import type { JobTable } from './job-table.ts';
 
@@ -75,6 +75,16 @@ export async function readCandidates(table: JobTable): Promise<Candidate[]> {
   const latestWake = Math.max(...all.map(({ wake }) => wake));
   return all.filter(({ wake, from, until }) => wake === latestWake && from - SKEW_MAX_MS <= now && now < until);
 }
+
+/**
+ * Returns comparisons that succeed if the queue was last woken at `revision`, which voided all waiting claims, and no
+ * claim has begun to wait or received a job since.
+ */
+export const isQuietSince = ({ directory }: JobTable, revision: number): Compare[] => [
+  directory.isAt(WAKE, revision),
+  directory.noneAfter(HANDED, revision),
+  directory.noneAfter(WAITING, revision),
+];
 
 export const canTake = ({ versions }: WaitingClaim, { stage, version, dedupe }: Job): boolean =>
   stage === 'ready' && dedupe === undefined && (version === undefined || versions?.includes(version) === true);

@@ -50,7 +50,6 @@ import {
   renewed,
   updated,
 } from '../../queue-model/transitions.ts';
-import { AddBatcher } from '../../support/queues/add-batcher.ts';
 import { endingIn } from '../../support/queues/ending-lines.ts';
 import { ENDED_STATES } from '../../support/queues/queue-stages.ts';
 import type { QuorateClient } from '../client.ts';
@@ -63,6 +62,7 @@ import * as index from './job-index.ts';
 import { JobTable } from './job-table.ts';
 import * as journals from './journals.ts';
 import { listDeadOfKey, listKey } from './keys.ts';
+import { LastAdds } from './last-adds.ts';
 import { idIn, LAYOUT } from './layout.ts';
 import { dueInMs, maintain } from './maintenance.ts';
 import { countJobs, getJobs, listJobs, waitingMs } from './reading.ts';
@@ -77,17 +77,19 @@ function without(all: readonly QueueClaim[], jobs: readonly Job[]): string[] {
 }
 
 export class QuorateQueues implements QueueStore {
+  readonly prefersBatches = true;
   readonly #env: EngineEnv;
   readonly #client: QuorateClient;
   readonly #root: string;
-  readonly #batcher: AddBatcher;
+  readonly #backlogMax: number;
+  readonly #lastAdds = new LastAdds();
   readonly #running = new RunningJobs();
 
   constructor(env: EngineEnv, client: QuorateClient, prefix: string, backlogMax: number) {
     this.#env = env;
     this.#client = client;
     this.#root = `${prefix}/queue/${LAYOUT}/`;
-    this.#batcher = new AddBatcher(env, (queue, jobs) => addJobs(this.#table(queue), jobs, backlogMax));
+    this.#backlogMax = backlogMax;
   }
 
   #table(queue: string): JobTable {
@@ -96,7 +98,7 @@ export class QuorateQueues implements QueueStore {
   }
 
   async add(queue: string, jobs: readonly NewQueueJob[]): Promise<AddedIds> {
-    return jobs.length === 0 ? [] : this.#batcher.add(queue, jobs);
+    return jobs.length === 0 ? [] : addJobs(this.#table(queue), jobs, this.#backlogMax, this.#lastAdds.of(queue));
   }
 
   async exchange(

@@ -37,7 +37,6 @@ import { Notifier } from '../../../runtime/async/notifier.ts';
 import { shardNamed } from '../../queue-shards/shard-store.ts';
 import { ChannelProof, ECHO_MS } from '../../support/channel-proof.ts';
 import type { ReleaseSubscription } from '../../support/leases/release-subscription.ts';
-import { AddBatcher } from '../../support/queues/add-batcher.ts';
 import { endingsIn, endingsTextOf, joinedEndings } from '../../support/queues/ending-lines.ts';
 import { isCancelled, keyRangeOf, positionIn, termsText } from '../../support/queues/job-index.ts';
 import { pageOf } from '../../support/queues/journal-pages.ts';
@@ -71,13 +70,13 @@ import * as scripts from './scripts.ts';
 const CURSOR = /^([a-z]+) (-?\d{1,17}(?:\.\d+)?(?:e\+?\d{1,2})?) ([\da-f]{36})$/;
 
 export class RedisQueues implements QueueStore {
+  readonly prefersBatches = true;
   readonly #access: RedisAccess;
   readonly #run: Run;
   readonly #call: Call;
   readonly #prefix: string;
   readonly #channel: string;
   readonly #directory: QueueDirectory;
-  readonly #batcher: AddBatcher;
   readonly #subscriber: RedisSubscriber | undefined;
   readonly #proof: ChannelProof;
   #subscription: ReleaseSubscription | undefined;
@@ -97,7 +96,6 @@ export class RedisQueues implements QueueStore {
     this.#call = callOf(run, prefix);
     this.#channel = channelOf(prefix);
     this.#directory = new QueueDirectory(env, run, prefix);
-    this.#batcher = new AddBatcher(env, (queue, jobs) => this.#add(queue, jobs));
     this.#subscriber = subscriber;
     this.#proof = new ChannelProof(env.clock);
   }
@@ -125,11 +123,7 @@ export class RedisQueues implements QueueStore {
     return reply;
   }
 
-  add(queue: string, jobs: readonly NewQueueJob[]): Promise<AddedIds> {
-    return this.#batcher.add(queue, jobs);
-  }
-
-  async #add(queue: string, jobs: readonly NewQueueJob[]): Promise<AddedIds> {
+  async add(queue: string, jobs: readonly NewQueueJob[]): Promise<AddedIds> {
     const fits = jobs.length > 0 && jobs.length <= (shardNamed(queue) === undefined ? scripts.PLAIN_JOBS_MAX : 1);
     if (fits && jobs.every((job) => job.priority === 0 && isPlainJob(job))) return this.#addPlain(queue, jobs);
     const input = (attach: Attach): object => jobs.map((job) => inputOfJob(job, attach));

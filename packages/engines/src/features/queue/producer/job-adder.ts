@@ -41,24 +41,35 @@ export class JobAdder<In, Tx> {
     this.#intake = intake;
   }
 
-  async add(data: In, options: QueueAddOptions<Tx>): Promise<string> {
-    const job = this.#newJob('data', data, options, this.#context.hooks.callerOf(options));
-    const { tx } = options;
-    const [id] = await this.#admit([job], tx, async () => {
-      const settled = this.#schema === undefined ? job : { ...job, data: await this.#schema.settle(job.data, 'data') };
-      return this.#producer.add([settled], tx, this.#intake());
-    });
-    return addedId(job, id);
+  /** It is not `async`, which would cost each call another promise. */
+  add(data: In, options: QueueAddOptions<Tx>): Promise<string> {
+    try {
+      const job = this.#newJob('data', data, options, this.#context.hooks.callerOf(options));
+      const jobs = [job];
+      const { tx } = options;
+      const add = (): Promise<AddedIds> =>
+        this.#schema === undefined ? this.#producer.add(jobs, tx, this.#intake()) : this.#addSettled(job, tx);
+      return this.#inTurn(jobs, tx, add, job.data.length).then((ids) => addedId(job, ids[0]));
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  async #addSettled(job: NewQueueJob, tx: Tx | undefined): Promise<AddedIds> {
+    const data = await this.#schema!.settle(job.data, 'data');
+    return this.#producer.add([{ ...job, data }], tx, this.#intake());
   }
 
   async addMany(entries: readonly QueueEntry<In>[], options: QueueAddManyOptions<Tx>): Promise<string[]> {
     const jobs = this.#newJobs(entries);
     const { distinct, positions } = toBatch(jobs, this.#producer.usedIds);
     const { tx } = options;
-    const ids = await this.#admit(distinct, tx, async () => {
+    const add = async (): Promise<AddedIds> => {
       const settled = this.#schema === undefined ? distinct : await this.#settleBatch(this.#schema, jobs);
       return settled.length === 0 ? [] : this.#producer.add(settled, tx, this.#intake());
-    });
+    };
+    const length = distinct.reduce((sum, { data }) => sum + data.length, 0);
+    const ids = await this.#inTurn(distinct, tx, add, length);
     return positions.map((position) => addedId(distinct[position]!, ids[position]));
   }
 
@@ -108,16 +119,12 @@ export class JobAdder<In, Tx> {
     return toBatch(settled, this.#producer.usedIds).distinct;
   }
 
-  /** Like `#inTurn`, but throws if too many calls are pending. */
-  #admit<T>(jobs: readonly NewQueueJob[], tx: Tx | undefined, add: () => Promise<T>): Promise<T> {
-    const length = jobs.reduce((sum, { data }) => sum + data.length, 0);
-    return this.#inTurn(jobs, tx, add, length);
-  }
-
   /**
    * Calls `add` after this `Coordinator`'s earlier calls for jobs with the same ordered key, or for debounced jobs with
    * the same dedupe key. A call in a transaction does not wait, because an earlier call might need that transaction's
    * connection or locks.
+   *
+   * @param length The number of characters in the payloads. If it is set, throws if too many calls are pending.
    */
   #inTurn<T>(jobs: readonly NewQueueJob[], tx: Tx | undefined, add: () => Promise<T>, length?: number): Promise<T> {
     return this.#context.state(PendingAdds).run(tx === undefined ? sequencesOf(this.#name, jobs) : [], add, length);

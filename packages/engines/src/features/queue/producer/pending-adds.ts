@@ -2,6 +2,7 @@
 
 import { reasonOf } from '@quorate/patterns/base';
 import type { NewQueueJob } from '../../../ports/queue-store.ts';
+import { promiseOf } from '../../../runtime/async/promise-of.ts';
 import type { Context } from '../../../runtime/context.ts';
 import { isTransient } from '../../../runtime/errors/classify.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
@@ -10,11 +11,16 @@ import type { PendingCalls } from '../../../runtime/limiter/pending-calls.ts';
 /** Resolves when a call has ended: with its error if that was transient, and otherwise with undefined. */
 type Ending = Promise<unknown>;
 
+const NO_SEQUENCES: readonly string[] = [];
+
+const mayBeInSequence = ({ key, replaces }: NewQueueJob): boolean => key !== undefined || replaces;
+
 /**
  * Returns the names of the sequences that `jobs` belong to. A sequence is a set of jobs that must be added in order:
  * either the jobs with one ordered key, or the debounced jobs with one dedupe key, where the last payload wins.
  */
-export function sequencesOf(queue: string, jobs: readonly NewQueueJob[]): string[] {
+export function sequencesOf(queue: string, jobs: readonly NewQueueJob[]): readonly string[] {
+  if (!jobs.some(mayBeInSequence)) return NO_SEQUENCES;
   const sequences = new Set<string>();
   for (const { key, keyConcurrentMax, dedupeKey, replaces } of jobs) {
     if (key !== undefined && keyConcurrentMax === 1) sequences.add(`key\0${queue}\0${key}`);
@@ -46,11 +52,11 @@ export class PendingAdds {
    */
   run<T>(sequences: readonly string[], add: () => Promise<T>, length?: number): Promise<T> {
     if (length !== undefined) this.#calls.enter(length);
-    const earlier = sequences.flatMap((sequence) => this.#lastBySequence.get(sequence) ?? []);
+    const earlier = sequences.length === 0 ? [] : sequences.flatMap((each) => this.#lastBySequence.get(each) ?? []);
     let outage: unknown;
     const result =
       earlier.length === 0
-        ? add()
+        ? promiseOf(add)
         : Promise.all(earlier).then((errors) => {
             // If an earlier call has failed with a transient error, this call fails without being sent. Otherwise each
             // waiting call would use up its own retries in turn, and calls would pile up during an outage.

@@ -2,8 +2,9 @@
  * Writes new jobs to the store of one queue, with tracing and retries. It refuses a job whose chosen id is already in
  * use with other content.
  */
-import type { AddedIds, QueueStore } from '../../../ports/queue-store.ts';
-import { retry } from '../../../runtime/async/retry.ts';
+import type { AddedIds, NewQueueJob, QueueStore } from '../../../ports/queue-store.ts';
+import { UsedIdsError } from '../../../ports/used-ids.ts';
+import { sendRequest } from '../../../runtime/async/pending-request.ts';
 import type { Context } from '../../../runtime/context.ts';
 import { isTransient } from '../../../runtime/errors/classify.ts';
 import { asUnknown, EngineError } from '../../../runtime/errors/engine-error.ts';
@@ -15,6 +16,7 @@ import { type RequestedJob, UsedJobIds } from '../../queue-jobs/used-ids.ts';
 import { Meter } from '../../stats/meter.ts';
 import { PAGE_MAX } from '../management/bulk.ts';
 import { countWaiting, subjectOfQueue } from '../worker/job-stats.ts';
+import { AddBatcher, type BatchSender, isMergeable } from './add-batcher.ts';
 import type { Intake } from './intake.ts';
 
 const ADD = new Operation('queue.add');
@@ -26,16 +28,26 @@ export interface ProducerOptions<Tx> {
   readonly name: string;
   readonly store: QueueStore<Tx>;
   readonly timeoutMs: number;
-  request<T>(send: () => Promise<T>, timeoutMs: number): Promise<T>;
 }
 
-export class Producer<Tx> {
+/** What is known of the earlier attempts of a request. */
+interface Attempts {
+  mayBeAdded: boolean;
+}
+
+export class Producer<Tx> implements BatchSender {
+  readonly name: string;
+  readonly timeoutMs: number;
   readonly usedIds: UsedJobIds;
   readonly #options: ProducerOptions<Tx>;
   readonly #meter: Meter | undefined;
+  readonly #batcher: AddBatcher | undefined;
 
   constructor(options: ProducerOptions<Tx>) {
+    this.name = options.name;
+    this.timeoutMs = options.timeoutMs;
     this.#options = options;
+    this.#batcher = options.store.prefersBatches === true ? options.context.state(AddBatcher) : undefined;
     this.usedIds = new UsedJobIds(options.context.values, options.name);
     // Only ordinary queues count their added jobs here. A workflow records the statistics of its runs itself.
     const subject = subjectOfQueue(options.name);
@@ -48,11 +60,21 @@ export class Producer<Tx> {
    * @param intake The queue's intake. Its jobs with the same id or key as one of `jobs` are moved to the queue first.
    */
   add(jobs: readonly RequestedJob[], tx: Tx | undefined, intake?: Intake): Promise<AddedIds> {
-    const write = (own: readonly RequestedJob[]): Promise<AddedIds> =>
-      intake?.addBehind(own, (each) => this.#write(each, tx)) ?? this.#write(own, tx);
-    if (!ADD.isObserved) return write(jobs);
-    const call = this.#callOf(jobs);
-    return ADD.trace(call, () => write(withTraceContext(jobs, call.traceContext)));
+    if (!ADD.isObserved) return this.#writeBehind(jobs, tx, intake);
+    return this.#traced(jobs, tx, intake);
+  }
+
+  /** After a permanent error, each job is sent again alone, so that one refused job does not fail the others. */
+  sendBatch(jobs: readonly RequestedJob[]): Promise<readonly (AddedIds | Promise<AddedIds>)[]> {
+    if (jobs.length === 1) return this.#store(jobs).then((ids) => [ids]);
+    const attempts = { mayBeAdded: false };
+    return this.#send(jobs, attempts, true).then(
+      (ids) => this.#count(jobs, ids, false).map((id) => [id]),
+      (error: unknown) => {
+        if (isTransient(error)) throw errorAfter(attempts, error);
+        return jobs.map((job) => this.#store([job], { ...attempts }));
+      },
+    );
   }
 
   /** Like `add`, in a synchronous transaction. */
@@ -78,30 +100,62 @@ export class Producer<Tx> {
     return { engine: context.backend.name, name, count: jobs.length, traceContext: {} };
   }
 
-  async #write(jobs: readonly RequestedJob[], tx: Tx | undefined): Promise<AddedIds> {
-    const { context, name, store, timeoutMs, request } = this.#options;
-    if (tx !== undefined) {
-      if (store.completeWithin === undefined) throw noTransactions(context);
-      return this.#count(jobs, await this.usedIds.add(jobs, (own) => store.add(name, own, tx)), true);
-    }
-    const { clock } = context.env;
-    const startedAt = clock.monotonic();
-    let mayBeAdded = false;
+  #traced(jobs: readonly RequestedJob[], tx: Tx | undefined, intake: Intake | undefined): Promise<AddedIds> {
+    const call = this.#callOf(jobs);
+    return ADD.trace(call, () => this.#writeBehind(withTraceContext(jobs, call.traceContext), tx, intake));
+  }
+
+  #writeBehind(jobs: readonly RequestedJob[], tx: Tx | undefined, intake: Intake | undefined): Promise<AddedIds> {
+    return intake?.addBehind(jobs, (own) => this.#write(own, tx)) ?? this.#write(jobs, tx);
+  }
+
+  #write(jobs: readonly RequestedJob[], tx: Tx | undefined): Promise<AddedIds> {
+    if (tx !== undefined) return this.#storeWithin(jobs, tx);
+    const batcher = this.#batcher;
+    if (batcher !== undefined && isMergeable(jobs))
+      return batcher.add(this, jobs[0]!, this.#options.store.routeOf?.(this.name, jobs[0]!) ?? 0);
+    batcher?.flush(this.name);
+    return this.#store(jobs);
+  }
+
+  async #storeWithin(jobs: readonly RequestedJob[], tx: Tx): Promise<AddedIds> {
+    const { context, name, store } = this.#options;
+    if (store.completeWithin === undefined) throw noTransactions(context);
+    return this.#count(jobs, await this.usedIds.add(jobs, (own) => store.add(name, own, tx)), true);
+  }
+
+  /** Stores the jobs of one call. */
+  #store(jobs: readonly RequestedJob[], attempts: Attempts = { mayBeAdded: false }): Promise<AddedIds> {
+    return this.usedIds
+      .add(jobs, (own) => this.#send(own, attempts, false))
+      .then(
+        (ids) => this.#count(jobs, ids, false),
+        (error: unknown) => Promise.reject(errorAfter(attempts, error)),
+      );
+  }
+
+  /** @param isMerged Whether the jobs come from several calls. They do not wait together for a job that is stopping. */
+  #send(jobs: readonly NewQueueJob[], attempts: Attempts, isMerged: boolean): Promise<AddedIds> {
+    const { context, name, store, timeoutMs } = this.#options;
+    const { env, limiters } = context;
+    const startedAt = env.clock.monotonic();
     const retryIf = (error: unknown, failures: number): boolean => {
-      mayBeAdded ||= error instanceof EngineError && error.outcome === 'unknown';
+      // Such a refusal leaves open only the other jobs, and their own requests will tell.
+      if (isMerged && error instanceof UsedIdsError) return false;
+      attempts.mayBeAdded ||= error instanceof EngineError && error.outcome === 'unknown';
       if (error instanceof EngineError && error.reason === 'job-stopping')
-        return clock.monotonic() - startedAt < timeoutMs;
+        return !isMerged && env.clock.monotonic() - startedAt < timeoutMs;
       return isTransient(error) && failures < ATTEMPTS_MAX;
     };
-    // The timeout grows with the batch. A large batch can take seconds, and retrying it meanwhile would only slow it
-    // down.
-    const batchTimeoutMs = timeoutMs * Math.ceil(jobs.length / PAGE_MAX);
-    const send = (): Promise<AddedIds> =>
-      this.usedIds.add(jobs, (own) => request(() => store.add(name, own), batchTimeoutMs));
-    const ids = await retry(context.env, send, { delayMs: 100, retryIf }).catch((error: unknown) => {
-      throw mayBeAdded && error instanceof EngineError ? asUnknown(error) : error;
-    });
-    return this.#count(jobs, ids, false);
+    const options = {
+      what: `request for queue ${name}`,
+      limiter: limiters.calls('queue'),
+      // The timeout grows with the batch. A large batch can take seconds, and retrying it meanwhile would only slow it
+      // down.
+      timeoutMs: timeoutMs * Math.ceil(jobs.length / PAGE_MAX),
+      retry: { delayMs: 100, retryIf },
+    };
+    return sendRequest(env, options, () => store.add(name, jobs));
   }
 
   /**
@@ -116,3 +170,7 @@ export class Producer<Tx> {
     return ids;
   }
 }
+
+/** An earlier attempt may have stored the jobs, whatever the last error says. */
+const errorAfter = ({ mayBeAdded }: Attempts, error: unknown): unknown =>
+  mayBeAdded && error instanceof EngineError ? asUnknown(error) : error;
