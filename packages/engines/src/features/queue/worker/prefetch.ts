@@ -10,11 +10,6 @@ const LENGTH_MAX = 8 * 2 ** 20;
 const JOB_BYTES = 1000;
 /** The weight of the latest job in the moving averages of job duration and payload length. */
 const WEIGHT = 0.1;
-/**
- * Replaces `WEIGHT` in the average duration if the latest job took at most `HORIZON_MS`. It is lower, because a brief
- * pause of the process lengthens all running jobs together, which would distort the average.
- */
-const SHORT_WEIGHT = 0.01;
 
 /**
  * Decides how many jobs a worker claims beyond its free slots. Fast handlers get large batches. Slow ones get none, so
@@ -35,10 +30,9 @@ export class Prefetch {
   }
 
   finished(durationMs: number, payloadLength: number): void {
-    const share = 1 / ++this.#evidence;
-    const weight = durationMs > HORIZON_MS ? WEIGHT : SHORT_WEIGHT;
-    this.#durationMs += Math.max(weight, share) * (durationMs - this.#durationMs);
-    this.#length += Math.max(WEIGHT, share) * (payloadLength - this.#length);
+    const weight = Math.max(WEIGHT, 1 / ++this.#evidence);
+    this.#durationMs += weight * (durationMs - this.#durationMs);
+    this.#length += weight * (payloadLength - this.#length);
   }
 
   /**
