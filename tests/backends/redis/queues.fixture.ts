@@ -166,6 +166,77 @@ export function testQueueStorage(program: string): void {
     expect(await client.exists(key('claims'), key('running'))).toBe(0);
   });
 
+  test('a settlement deletes a discarded job under its own claim, unless it has a result, key or chosen id', async () => {
+    const { client, open } = await start();
+    const shared = await open();
+    const [queue, store] = [shared.queue('sample'), shared.backend.queues!];
+    await queue.addMany([
+      { data: 0 },
+      { data: 1 },
+      { data: 2 },
+      { data: 3 },
+      { data: 4, key: 'k' },
+      { data: 5, id: 'x' },
+    ]);
+    await queue.add(6);
+    const { jobs } = await store.exchange('sample', [], { ...claim, limit: 10 });
+    const idOfJob = (number: number): string => jobs.find(({ data }) => data === String(number))!.id;
+    const discarded = (number: number, fields: object = {}) =>
+      ({
+        id: idOfJob(number),
+        claimId: claim.claimId,
+        kind: 'complete',
+        result: undefined,
+        isDiscarded: true,
+        ...fields,
+      }) as const;
+    const settle = async (...settlements: ReturnType<typeof discarded>[]) => {
+      const { rejected, hasKeptNone = false } = await store.exchange('sample', settlements);
+      return {
+        rejected,
+        hasKeptNone,
+        stored: await client.hlen(key('jobs')),
+        payloads: await client.hlen(key('data')),
+      };
+    };
+    expect(
+      await settle(discarded(0), discarded(1, { claimId: idOf(98) }), discarded(2, { isDiscarded: false })),
+    ).toEqual({
+      rejected: [idOfJob(1)],
+      hasKeptNone: false,
+      stored: 6,
+      payloads: 6,
+    });
+    expect(await settle(discarded(1))).toEqual({ rejected: [], hasKeptNone: true, stored: 5, payloads: 5 });
+    expect(await settle(discarded(1))).toMatchObject({ rejected: [idOfJob(1)], hasKeptNone: false });
+    expect(await settle(discarded(3, { result: '1' }), discarded(4), discarded(5))).toMatchObject({
+      hasKeptNone: false,
+      stored: 5,
+    });
+    // The last job leaves the queue's other keys to `maintain`.
+    expect(await settle(discarded(6))).toEqual({ rejected: [], hasKeptNone: false, stored: 4, payloads: 4 });
+    expect(await queue.counts()).toMatchObject({ running: 0, completed: 4 });
+    expect(await client.exists(key('claims'))).toBe(0);
+  });
+
+  test('a completion that is not discarded does not take the fields of the one before it', async () => {
+    const shared = await (await start()).open();
+    const store = shared.backend.queues!;
+    await shared.queue('sample').addMany([{ data: 0 }, { data: 1 }]);
+    const { jobs } = await store.exchange('sample', [], claim);
+    const completion = { claimId: claim.claimId, kind: 'complete', result: undefined } as const;
+    await store.exchange(
+      'sample',
+      jobs.map(({ id }, at) => ({ ...completion, id, isDiscarded: at === 0 })),
+    );
+    expect(
+      await store.get(
+        'sample',
+        jobs.map(({ id }) => id),
+      ),
+    ).toMatchObject([{ data: '1', state: 'completed' }]);
+  });
+
   test('long and short values in one request keep their places', async () => {
     const shared = redis((await start()).client, { onWarning() {} });
     const values = [1, 'é"🎈'.repeat(400), { attachment: 1 }, { attachment: 'x'.repeat(600) }, 4];

@@ -117,9 +117,12 @@ export function inputOfSettlement(
   previous: QueueSettlement | undefined,
   attach: Attach,
 ): object | false {
-  if (previous?.claimId === settlement.claimId && isBareCompletion(previous) && isBareCompletion(settlement))
-    return false;
   if (settlement.kind === 'complete') {
+    const isAlike =
+      previous?.kind === 'complete' &&
+      previous.claimId === settlement.claimId &&
+      previous.isDiscarded === settlement.isDiscarded;
+    if (isAlike && isBareCompletion(previous) && isBareCompletion(settlement)) return false;
     const result = settlement.result && attach(settlement.result);
     return { ...settlement, id: undefined, payloadDigest: undefined, result, ending: endingOf(settlement) };
   }
@@ -135,6 +138,7 @@ export function inputOfSettlement(
 export const inputOfRecords = (writes: readonly { readonly record: string }[], attach: Attach): object =>
   writes.map((write) => ({ ...write, record: attach(write.record) }));
 
+const NO_FIELDS = {};
 const EMPTY_LISTS = listsOf({}, () => undefined);
 
 /**
@@ -146,7 +150,13 @@ export function claimedIn(entries: readonly unknown[], waits: readonly number[],
   for (let at = 0, next = 0; at < entries.length; at += 3) {
     if (waits[next] === at) next += 2;
     const waitedMs = next === 0 ? undefined : waits[next - 1];
-    const { options, key, attempt = 1, crashes = 0, lists } = (entries[at + 2] || {}) as Partial<ClaimedQueueJob>;
+    const {
+      options,
+      key,
+      attempt = 1,
+      crashes = 0,
+      lists,
+    } = (entries[at + 2] || NO_FIELDS) as Partial<ClaimedQueueJob>;
     const job = {
       id: entries[at] as string,
       data: entries[at + 1] as string,

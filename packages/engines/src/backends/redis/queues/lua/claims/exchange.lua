@@ -1,9 +1,9 @@
 -- Ends claims and makes a new one. Input: the `ids` of the settled jobs, their `settlements`, and optionally a `claim`.
 -- A settlement that is false equals the one before it. `endings` is the text to publish if all settlements are applied.
 --
--- Returns `rejected`, `dueInMs`, `jobs` and `waits`. `jobs` has three entries for each job: its id, its payload, and
--- its other fields, or false if those have their defaults. `waits` has pairs of a position in `jobs` and a `waitedMs`,
--- which applies to the jobs from that position up to the next pair's.
+-- Returns `rejected`, `hasKeptNone`, `dueInMs`, `jobs` and `waits`. `jobs` has three entries for each job: its id, its
+-- payload, and its other fields, or false if those have their defaults. `waits` has pairs of a position in `jobs` and a
+-- `waitedMs`, which applies to the jobs from that position up to the next pair's.
 --
 -- Needs the library, fence.lua, and from TypeScript: CLAIM_MAX_BYTES, ID_DIGITS, LAST_MAX_BYTES.
 
@@ -39,6 +39,12 @@ local function settle(job, outcome)
   if outcome.dedupeKey and job.attempt == 0 and redis.call('hsetnx', DEDUPE, outcome.dedupeKey, idOf(job.ref)) == 1 then
     job.dedupe = outcome.dedupeKey
   end
+end
+
+-- Whether a settlement deletes its job. A job with a result, or with entries in other keys, is left to `maintain`.
+local function discards(job, outcome)
+  return outcome.isDiscarded and not (outcome.result or outcome.ending or job.key or job.named or job.terms
+    or job.journal or job.inbox or job.output)
 end
 
 local function reclaim(claim)
@@ -127,12 +133,20 @@ end
 allowWhenFull()
 local rejected, claimed, claim, settlement = {}, {}, input.claim, nil
 local waits, lastWaited = {}, nil
-local settled = load(input.ids)
+local settled, discarded = load(input.ids), {}
 for i = 1, #settled do
   local job = settled[i]
   settlement = input.settlements[i] or settlement
-  if fence(job, settlement) then settle(job, settlement) else rejected[#rejected + 1] = input.ids[i] end
+  local id = input.ids[i]
+  if not fence(job, settlement) then rejected[#rejected + 1] = id
+  elseif discards(job, settlement) then
+    leaveClaim(job)
+    leaveStage('running', job.ref)
+    discarded[#discarded + 1], loaded[id], job.stage, hasFinished = id, nil, nil, true
+  else settle(job, settlement) end
 end
+deleteFields(JOBS, discarded)
+deleteFields(DATA, discarded)
 local endings = not rejected[1] and input.endings
 if claim then
   assignSlots()
@@ -171,6 +185,8 @@ local response = {
   jobs = claimed[1] and claimed,
   waits = waits[1] and waits,
   rejected = rejected[1] and rejected,
+  -- Without running or delayed jobs the queue may be unused, and only `maintain` deletes its remaining keys.
+  hasKeptNone = discarded[1] and #discarded == #settled and due < math.huge or nil,
   dueInMs = due < math.huge and math.max(0, due - now) or nil,
 }
 if claim and claim.hasWaited then

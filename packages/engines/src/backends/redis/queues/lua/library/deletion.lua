@@ -4,10 +4,6 @@
 
 local LIST_NAMES = {'journal', 'inbox', 'output'}
 
-local function deleteFields(hash, fields)
-  for key, own in pairs(byKey(hash, fields)) do callInParts('hdel', key, own) end
-end
-
 -- Returns whether any job may have a journal, inbox or output. Checking LISTS is not enough, because a shard splits
 -- that hash into keys with other names. So it also checks the search index TERMS, which has every job with such a list.
 local function hasLists() return redis.call('exists', LISTS, TERMS) > 0 end

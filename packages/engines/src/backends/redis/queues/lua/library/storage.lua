@@ -62,6 +62,10 @@ local function callInParts(command, key, list)
   end
 end
 
+local function deleteFields(hash, fields)
+  for key, own in pairs(byKey(hash, fields)) do callInParts('hdel', key, own) end
+end
+
 -- `scoreText` formats a sorted-set score as text. Given a number, Redis would format it as a float, which takes longer
 -- than storing it. The last result is cached, because most scores in one script are equal.
 local lastScore, lastText
@@ -96,6 +100,8 @@ local function leaveStage(stage, ref)
   local length = command.length + 1
   command[length], command.length = ref, length
 end
+
+local function leaveClaim(job) leftClaims[job.claim] = (leftClaims[job.claim] or 0) + 1 end
 
 local function flushJobs()
   if not next(changed) then return end

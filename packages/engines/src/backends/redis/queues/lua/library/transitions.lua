@@ -57,7 +57,7 @@ local function listAsDead(job, isDead) write(LINES, '?' .. lineOf(job.key) .. jo
 
 local function move(job, stage, score)
   if job.key and (stage == 'dead' or job.stage == 'dead') then listAsDead(job, stage == 'dead') end
-  if job.stage == 'running' then leftClaims[job.claim] = (leftClaims[job.claim] or 0) + 1 end
+  if job.stage == 'running' then leaveClaim(job) end
   if job.offer then write(OFFERS, job.offer, false); job.offer = nil end
   if job.stage and job.stage ~= stage then leaveStage(job.stage, job.ref) end
   enterStage(stage, job.ref, score)
