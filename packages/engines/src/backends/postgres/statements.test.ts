@@ -44,8 +44,8 @@ describe('claims', () => {
     });
 
   snapshots('claims', {
-    claim: ['Claims jobs.', exchange({})],
-    'claim-batch': ['Claims many jobs, and may put them into a batch.', exchange({ mayBatch: true })],
+    claim: ['Claims jobs without a batch.', exchange({})],
+    'claim-batch': ['Claims jobs, and puts them into a batch if there are many.', exchange({ mayBatch: true })],
     'claim-limited': ['Claims jobs with a queueConcurrentMax of 10.', exchange({ runningMax: 10 })],
     complete: ['Completes jobs without results.', exchange({ settling: 'completions', hasClaim: false })],
     'complete-and-claim': ['Completes jobs without results, and claims others.', exchange({ settling: 'completions' })],

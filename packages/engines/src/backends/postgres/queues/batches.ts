@@ -189,8 +189,10 @@ export const batchInsertion = ({ queue, queueBatch }: Tables): string => `batch 
 /** The CTEs of a settlement that remove the settled jobs from their batches, and delete batches that become empty. */
 export function batchRemoval({ queueBatch }: Tables, { claimOf }: GivenClaims): string {
   const others = `select listed from unnest(jobs) listed where ${claimOf('listed')} is distinct from claim`;
+  // Jobs end roughly in their order, so a look at the last one usually saves the scan of the others.
+  const isEmptied = `case when ${claimOf('jobs[cardinality(jobs)]')} = claim then not exists (${others}) end`;
   return `emptied as (
-  delete from ${queueBatch} where ${IS_GIVEN} and not exists (${others}) returning ctid
+  delete from ${queueBatch} where ${IS_GIVEN} and ${isEmptied} returning ctid
 ), shortened as (
   update ${queueBatch} set jobs = array(${others}) where ${IS_GIVEN} and ctid <> all (array(table emptied))
 )`;

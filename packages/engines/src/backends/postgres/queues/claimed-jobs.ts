@@ -55,6 +55,15 @@ union all select id, data::text, null from claimed where ${IS_LARGE}`;
 /** Splits a column that an exchange returns: `settled`, `ids` or `jobs`. */
 export const fieldsIn = (column: unknown): string[] => (isNull(column) ? [] : (column as string).split(SEPARATOR));
 
+/** Like `fieldsIn(column).length`, without creating the fields. */
+export function countIn(column: unknown): number {
+  if (isNull(column)) return 0;
+  const text = column as string;
+  let count = 1;
+  for (let at = text.indexOf(SEPARATOR); at >= 0; at = text.indexOf(SEPARATOR, at + 1)) count++;
+  return count;
+}
+
 export const summaryIn = (rows: readonly Row[]): Row => rows.find((row) => isNull(row['payload_of'])) ?? {};
 
 export function claimedIn(rows: readonly Row[]): ClaimedQueueJob[] {
@@ -83,8 +92,8 @@ export function claimedIn(rows: readonly Row[]): ClaimedQueueJob[] {
  */
 export function withWaits(jobs: readonly ClaimedQueueJob[], ids: readonly string[], column: unknown): typeof jobs {
   const waits = fieldsIn(column);
-  let at = 0;
-  for (const job of jobs as readonly { id: string; waitedMs?: number | undefined }[]) {
+  for (let index = 0, at = 0; index < jobs.length; index++) {
+    const job: { id: string; waitedMs?: number | undefined } = jobs[index]!;
     at = ids.indexOf(job.id, at);
     const waitedMs = Number(waits[at]);
     if (waitedMs >= 0) job.waitedMs = waitedMs;

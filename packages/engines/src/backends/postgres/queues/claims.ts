@@ -17,7 +17,7 @@ import { isNull } from '../driver/rows.ts';
 import type { Tables } from '../schema.ts';
 import type { Wakeups } from '../wakeups.ts';
 import { BATCH_MIN } from './batches.ts';
-import { claimedIn, claimedJobsRead, fieldsIn, summaryIn, withWaits } from './claimed-jobs.ts';
+import { claimedIn, claimedJobsRead, countIn, fieldsIn, summaryIn, withWaits } from './claimed-jobs.ts';
 import { type ListsRow, listsIn } from './claimed-lists.ts';
 import { dependsOn, ENDINGS, ExchangeStatements } from './exchange.ts';
 import type { Floors, ScanFloors } from './floors.ts';
@@ -40,14 +40,15 @@ const LOCK_TIMEOUT_MS = 50;
 const REMEMBERED_QUEUES_MAX = 1000;
 
 /**
- * Whether a claim may put its jobs into a batch. It may not if it is small, has `runningMax` or `versions`, or if
- * `floors.allowsBatches` is false.
+ * Whether a claim may put its jobs into a batch. It may not if it has `runningMax` or `versions`, or if
+ * `floors.allowsBatches` is false. The claim's size is left to the statement, because each connection would have to
+ * plan a separate one for small claims.
  *
  * A worker that sets `versions` may write to journals. Those writes look for the claim in the job's row, and a batch
  * does not store the claim there.
  */
-const mayBatch = ({ limit, versions, runningMax }: QueueClaimRequest, floors: Floors | undefined): boolean =>
-  limit >= BATCH_MIN && versions === undefined && runningMax === undefined && floors?.allowsBatches !== false;
+const mayBatch = ({ versions, runningMax }: QueueClaimRequest, floors: Floors | undefined): boolean =>
+  versions === undefined && runningMax === undefined && floors?.allowsBatches !== false;
 
 /**
  * Whether the settlement releases its job to the front of the queue. A claim in the same statement would not see that
@@ -149,8 +150,7 @@ export class PostgresClaims {
     const endings = endingsTextOf(settlements);
     const notification = settling === 'none' ? [] : this.#wakeups.parametersFor(ENDINGS + queue, endings);
     const [row = {}] = await query(statement, [queue, given, ...(wanted ?? []), ...notification]);
-    const settledIds = fieldsIn(row['settled']);
-    const settled = settledIds.length === settlements.length ? undefined : new Set(settledIds);
+    const settled = countIn(row['settled']) === settlements.length ? undefined : new Set(fieldsIn(row['settled']));
     this.#wakeups.wrote(ENDINGS + queue, row, settled === undefined ? endings : undefined);
     const isSettled = ({ id }: QueueClaim): boolean => settled?.has(id) ?? true;
     if (settling === 'mixed') await this.#restoreDedupeKeys(queue, settlements.filter(isSettled));
@@ -159,7 +159,7 @@ export class PostgresClaims {
     if (claimed.some(({ key }) => key !== undefined)) this.#keyed.set(queue, true);
     return {
       jobs: claimed,
-      rejected: settlements.filter((each) => !isSettled(each)).map(({ id }) => id),
+      rejected: settled === undefined ? [] : settlements.filter((each) => !isSettled(each)).map(({ id }) => id),
       dueInMs: isNull(row['due']) ? undefined : Math.max(0, Number(row['due'])),
       hasKeptNone: settling === 'deletions' && settled === undefined,
       // `isDrained` makes the worker wait for a wake-up instead of claiming again. So it is set only if the queue's

@@ -141,8 +141,18 @@ export function settlingOf(settlements: readonly QueueSettlement[]): Settling {
   return settlements.every(isBareCompletion) ? 'completions' : 'mixed';
 }
 
-export const claimIdsById = (claims: readonly QueueClaim[]): string =>
-  `{${claims.map(({ id, claimId }) => `${JSON.stringify(id)}:${JSON.stringify(claimId)}`)}}`;
+/** Returns a JSON object with the claim's id for each job. Ids are hexadecimal, so they need no escaping. */
+export function claimIdsById(claims: readonly QueueClaim[]): string {
+  const ids = claims.map(({ id }) => id);
+  const runs: string[] = [];
+  for (let from = 0, to = 0; from < claims.length; from = to) {
+    const { claimId } = claims[from]!;
+    while (to < claims.length && claims[to]!.claimId === claimId) to++;
+    const value = `":${JSON.stringify(claimId)}`;
+    runs.push(`"${ids.slice(from, to).join(`${value},"`)}${value}`);
+  }
+  return `{${runs}}`;
+}
 
 export function inOrderOf(ids: readonly string[], jobs: readonly ClaimedQueueJob[]): readonly ClaimedQueueJob[] {
   if (jobs.every(({ id }, at) => id === ids[at])) return jobs;

@@ -47,7 +47,7 @@ with given as materialized (select $2::text::jsonb), settled as (
   select distinct $1::text, key, at, case when at <= statement_timestamp() then priority end from unpassed, unnest(array[statement_timestamp(), greatest(statement_timestamp(), (case when key_slots > 1 then due_at else '-infinity' end))]) at
   where key is not null and not state in ('waiting', 'waiting-time', 'running') returning due_at
 ), emptied as (
-  delete from quorate_queue_batch where queue = $1 and strpos($2::text, claim) > 0 and not exists (select listed from unnest(jobs) listed where ((table given) ->> listed) is distinct from claim) returning ctid
+  delete from quorate_queue_batch where queue = $1 and strpos($2::text, claim) > 0 and case when ((table given) ->> jobs[cardinality(jobs)]) = claim then not exists (select listed from unnest(jobs) listed where ((table given) ->> listed) is distinct from claim) end returning ctid
 ), shortened as (
   update quorate_queue_batch set jobs = array(select listed from unnest(jobs) listed where ((table given) ->> listed) is distinct from claim) where queue = $1 and strpos($2::text, claim) > 0 and ctid <> all (array(table emptied))
 ), won as materialized (select string_agg(id, '␁') as ids, string_agg((case when is_returned then -1 else (date_part('epoch', statement_timestamp() - due_at) * 1000)::bigint end)::text, '␁') as waits
