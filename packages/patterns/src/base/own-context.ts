@@ -1,3 +1,10 @@
+interface Task {
+  readonly work: () => unknown;
+  /** Undefined if `work` reports its own end. */
+  readonly onResult: ((result: never) => void) | undefined;
+  readonly onError: ((error: unknown) => void) | undefined;
+}
+
 /**
  * Captures the async context at construction, and runs work in it later. Applications keep values such as a tenant or a
  * transaction in that context. A pending promise holds it, because every context library propagates through promises.
@@ -5,7 +12,8 @@
  * later ones.
  */
 export class OwnContext {
-  readonly #waiting: (() => void)[] = [];
+  readonly #resolved = Promise.resolve();
+  #waiting: Task[] = [];
   #wake: () => void = () => {};
 
   constructor() {
@@ -23,8 +31,20 @@ export class OwnContext {
           reject(error);
         }
       };
-      if (this.#waiting.push(task) === 1) this.#wake();
+      this.#enqueue({ work: task, onResult: undefined, onError: undefined });
     });
+  }
+
+  /**
+   * Like `run`, for callers that need no promise. The callbacks run in the captured context too, whichever context
+   * `work` has entered. They must not throw.
+   */
+  start<T>(work: () => T | Promise<T>, onResult: (result: T) => void, onError: (error: unknown) => void): void {
+    this.#enqueue({ work, onResult, onError });
+  }
+
+  #enqueue(task: Task): void {
+    if (this.#waiting.push(task) === 1) this.#wake();
   }
 
   #sleep(): void {
@@ -32,9 +52,14 @@ export class OwnContext {
       this.#wake = resolve;
     }).then(() => {
       this.#sleep();
-      // Each task gets a promise of its own, and with it a copy of the context.
-      const now = Promise.resolve();
-      for (const task of this.#waiting.splice(0)) void now.then(task);
+      const waiting = this.#waiting;
+      this.#waiting = [];
+      for (let at = 0; at < waiting.length; at++) {
+        const { work, onResult, onError } = waiting[at]!;
+        // Each task gets a promise of its own, and with it a copy of the context.
+        const result = this.#resolved.then(work) as Promise<never>;
+        if (onResult !== undefined) void result.then(onResult, onError);
+      }
     });
   }
 }

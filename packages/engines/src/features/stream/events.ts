@@ -118,19 +118,22 @@ const FAILURE_FIELDS = ['error', 'errorDetails'];
 const NO_HEADERS: Headers = {};
 
 /**
- * Returns a generator of up to 65,536 distinct ids. It counts up from one random id, which is much cheaper than drawing
- * a random id for each event.
+ * Generates up to 65,536 distinct ids. It counts up from one random id, which is much cheaper than drawing a random id
+ * for each event.
  */
-function idsOf(env: EngineEnv): () => string {
-  let first: string | undefined;
-  let count = 0;
-  return () => {
+class EventIds {
+  #first: string | undefined;
+  #count = 0;
+
+  next(env: EngineEnv): string {
+    const first = this.#first;
     if (first === undefined) {
-      first = randomId(env);
-      return first;
+      this.#first = randomId(env);
+      return this.#first;
     }
-    return first.slice(0, -4) + (0x10000 + Number.parseInt(first.slice(-4), 16) + ++count).toString(16).slice(-4);
-  };
+    const last = 0x10000 + Number.parseInt(first.slice(-4), 16) + ++this.#count;
+    return first.slice(0, -4) + last.toString(16).slice(-4);
+  }
 }
 
 /** An event with the `whenUsed` that applies to it. */
@@ -156,10 +159,11 @@ export function newEvents(
   if (!Array.isArray(entries)) throw invalid(`append() takes an array of { key, body }, not ${shown(entries)}`);
   if (entries.length > BATCH_MAX) throw invalid(`append() takes at most ${BATCH_MAX} events, not ${entries.length}`);
   const size = new BatchSize('the bodies of one append()');
-  const nextId = idsOf(env);
+  const ids = new EventIds();
   const context = entries.length === 0 ? undefined : hooks.capture();
   const common = context === undefined ? '' : asciiJson({ context });
-  const eventAt = (index: number): RequestedEvent => {
+  const events = new Array<RequestedEvent>(entries.length);
+  for (let index = 0; index < events.length; index++) {
     const entry: StreamEntry = entries[index];
     checkKnown('an event of stream.append', entry ?? null, ENTRY_FIELDS);
     const key = checkName(entry.key, `events[${index}].key`);
@@ -168,23 +172,26 @@ export function newEvents(
     if (context !== undefined) size.add(common);
     const { id, whenUsed = defaults.whenUsed } = entry;
     comparesContent(entry);
-    if (id === undefined) return { id: nextId(), key, hash: kafkaHash(key), body, headers: common };
+    if (id === undefined) {
+      events[index] = { id: ids.next(env), key, hash: kafkaHash(key), body, headers: common };
+      continue;
+    }
     if (typeof id !== 'string' || !ID.test(id))
       throw invalid(
         `events[${index}].id must have 1 to 128 printable ASCII characters without spaces, not ${shown(id)}`,
       );
     const fingerprint = storedFingerprint(values, key, entry.body);
-    const headers = `{"uniqueId":"${nextId()}"${context === undefined ? '}' : `,${common.slice(1)}`}`;
-    return { id, isUnique: true, fingerprint, whenUsed, key, hash: kafkaHash(key), body, headers };
-  };
-  const events: RequestedEvent[] = [];
-  for (let index = 0; index < entries.length; index++) events.push(eventAt(index));
+    const headers = `{"uniqueId":"${ids.next(env)}"${context === undefined ? '}' : `,${common.slice(1)}`}`;
+    events[index] = { id, isUnique: true, fingerprint, whenUsed, key, hash: kafkaHash(key), body, headers };
+  }
   return withoutRepeats(values, stream, events);
 }
 
+const hasChosenId = ({ isUnique }: RequestedEvent): boolean => isUnique === true;
+
 /** Keeps the first of the events that were given the same id. Throws `mismatch` if their contents differ. */
 export function withoutRepeats(values: Values, stream: string, events: RequestedEvent[]): RequestedEvent[] {
-  if (!events.some(({ isUnique }) => isUnique)) return events;
+  if (!events.some(hasChosenId)) return events;
   const kept = new Map<string | RequestedEvent, RequestedEvent>();
   for (const event of events) {
     const identity = event.isUnique ? event.id : event;

@@ -69,6 +69,9 @@ import { PendingWrites } from './storage/pending-writes.ts';
 import { deleteStream, removeGroup } from './storage/removal.ts';
 
 const APPEND = new Operation('stream.append');
+const NO_OPTIONS = {};
+
+const withBodyLength = (sum: number, { body }: RequestedEvent): number => sum + body.length;
 
 /**
  * A partitioned log of events with consumer groups. Every group receives every committed event, in order for each key.
@@ -124,10 +127,13 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
    * await orders.append([{ key: order.id, body: { type: 'paid' } }], { tx });
    * await accounts.append([{ key: 'ann', body: withdrawal }], { expectedVersion: 7 });
    */
-  async append(entries: readonly StreamEntry<In>[], options: StreamAppendOptions<Tx> = {}): Promise<void> {
-    const call = this.#callOf(entries, options);
-    if (call.events.length > 0) await this.#context.state(PendingWrites).track(this.#append(call, options.tx));
-    if (call.events.length > 0) this.#meter?.tally();
+  append(entries: readonly StreamEntry<In>[], options: StreamAppendOptions<Tx> = NO_OPTIONS): Promise<void> {
+    try {
+      const call = this.#callOf(entries, options);
+      return call.events.length === 0 ? Promise.resolve() : this.#append(call, options.tx);
+    } catch (error) {
+      return Promise.reject(error);
+    }
   }
 
   #callOf(entries: readonly StreamEntry<In>[], options: StreamAppendOptions<Tx>): Call {
@@ -138,25 +144,46 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
     checkInteger('expectedVersion', expectedVersion, 0);
     if (!this.#handle.log.settings.versioned)
       throw invalid(`expectedVersion needs a versioned stream: pass { versioned: true } to shared.stream()`);
-    if (events.some(({ key }) => key !== events[0]!.key))
+    if (new Set(events.map(({ key }) => key)).size > 1)
       throw invalid('with expectedVersion, all events must have the same key: append each key separately');
     return { events, expectedVersion };
   }
 
+  /** Counts the call as pending until it has ended. One reaction does all the bookkeeping, to save promises. */
   #append(call: Call, tx: Tx | undefined): Promise<void> {
-    const outputs = this.#outputs;
-    const write = (settled: Call): Promise<void> => this.#writeTraced(settled, tx);
-    const length = call.events.reduce((sum, { body }) => sum + body.length, 0);
-    return this.#context.pendingCalls.run(length, () =>
-      outputs ? this.#settle(outputs, call).then(write) : write(call),
+    const { pendingCalls } = this.#context;
+    const length = call.events.reduce(withBodyLength, 0);
+    pendingCalls.enter(length);
+    const write = this.#outputs === undefined ? this.#write(call, tx) : this.#writeSettled(this.#outputs, call, tx);
+    const writes = this.#context.state(PendingWrites);
+    writes.enter(write);
+    return write.then(
+      () => {
+        pendingCalls.leave(length);
+        writes.leave(write);
+        this.#meter?.tally();
+      },
+      (error: unknown) => {
+        pendingCalls.leave(length);
+        writes.leave(write);
+        throw error;
+      },
     );
   }
 
-  #writeTraced(call: Call, tx: Tx | undefined): Promise<void> {
+  #writeSettled(outputs: SchemaOutputs, call: Call, tx: Tx | undefined): Promise<void> {
+    return this.#settle(outputs, call).then((settled) => this.#write(settled, tx));
+  }
+
+  /** Never throws synchronously. */
+  #write(call: Call, tx: Tx | undefined): Promise<void> {
+    return APPEND.isObserved ? this.#writeTraced(call, tx) : this.#send(call, tx);
+  }
+
+  async #writeTraced(call: Call, tx: Tx | undefined): Promise<void> {
     const { events } = call;
-    if (!APPEND.isObserved) return this.#write(call, tx);
     const traced = { engine: this.#context.backend.name, name: this.name, count: events.length, traceContext: {} };
-    return APPEND.trace(traced, () => this.#write({ ...call, events: withTrace(events, traced.traceContext) }, tx));
+    await APPEND.trace(traced, () => this.#send({ ...call, events: withTrace(events, traced.traceContext) }, tx));
   }
 
   /** Validates the events, and returns the call with the bodies to store. */
@@ -175,7 +202,7 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
     return validation;
   }
 
-  #write(call: Call, tx: Tx | undefined): Promise<void> {
+  #send(call: Call, tx: Tx | undefined): Promise<void> {
     return tx === undefined ? this.#handle.appender.append(call) : this.#writeWithin(call, tx);
   }
 

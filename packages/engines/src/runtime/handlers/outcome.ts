@@ -15,10 +15,10 @@ import { EngineError } from '../errors/engine-error.ts';
  * @param what The callback, such as `the handler`.
  */
 export function checkOutcome<T>(env: EngineEnv, what: string, result: T): T {
-  if (Object(result) !== result) return result;
+  if (!isObject(result)) return result;
   const parts: readonly unknown[] = Array.isArray(result) ? result : [result];
   for (const part of parts) {
-    if (Object(part) !== part) continue;
+    if (!isObject(part)) continue;
     if (isFailedResponse(part)) {
       for (const each of parts) if (isResponse(each)) void discardBody(each);
       throw responseError(env, what, part);
@@ -34,16 +34,18 @@ export function checkOutcome<T>(env: EngineEnv, what: string, result: T): T {
  * `map(async …)`. Pass the awaited result of the callback.
  */
 export function awaitOutcome<T>(env: EngineEnv, what: string, result: T): T | Promise<T> {
-  if (!isPending(result)) return checkOutcome(env, what, result);
-  return settleAll(result).then((values) => checkOutcome(env, what, values as T));
+  return isPending(result) ? (checkSettled(env, what, result) as Promise<T>) : checkOutcome(env, what, result);
 }
+
+const checkSettled = (env: EngineEnv, what: string, list: readonly unknown[]): Promise<unknown> =>
+  settleAll(list).then((values) => checkOutcome(env, what, values));
 
 /**
  * For the callback of a lock, whose result belongs to the caller. Only work that would run after the release matters:
  * lazy work is refused, and an array of promises is returned once they have settled.
  */
 export function awaitUnderLock<T>(result: T): T | Promise<T> {
-  if (Object(result) !== result) return result;
+  if (!isObject(result)) return result;
   const problem = describeLazy(result as object);
   if (problem !== undefined) throw notDone('the callback of a lock', problem);
   if (!isPending(result)) return result;
@@ -69,6 +71,8 @@ interface FetchResponse {
   readonly body?: unknown;
 }
 
+const isObject = (value: unknown): boolean =>
+  typeof value === 'object' ? value !== null : typeof value === 'function';
 const hasMethod = (value: unknown, name: string): boolean => typeof fieldOf(value, name) === 'function';
 const isThenable = (value: unknown): boolean => typeof value === 'object' && hasMethod(value, 'then');
 const isPending = (result: unknown): result is unknown[] => Array.isArray(result) && result.some(isThenable);

@@ -20,7 +20,7 @@ export const reservedPatternOf = (kind: 'queue' | 'stream'): string =>
 
 /** Returns `name`, and throws if it is reserved. A name that is not a string is left to `checkName`. */
 export function refuseReserved(kind: Kind, name: string): string {
-  const [part] = (typeof name === 'string' && RESERVED[kind].exec(name)) || [];
+  const part = typeof name === 'string' ? RESERVED[kind].exec(name)?.[0] : undefined;
   if (part === undefined) return name;
   throw invalid(
     `the ${kind} ${shown(name)} could collide with one that Quorate uses itself: choose a name without '${part}'`,

@@ -27,7 +27,7 @@ export function planOf({ tail, pending, hasMore }: Unnumbered): PostgresPlan | u
   const events: { seq: number; hash: number; timeMs: number }[] = [];
   for (const [, timeMs, , seqs, hashArray] of pending) {
     const hashes = numbersIn(hashArray);
-    for (const [at, seq] of numbersIn(seqs).entries()) events.push({ seq, hash: hashes[at]!, timeMs });
+    numbersIn(seqs).forEach((seq, at) => void events.push({ seq, hash: hashes[at]!, timeMs }));
   }
   events.sort((a, b) => a.seq - b.seq);
   return { ...planned(tail, events, hasMore === true), pending };
@@ -52,7 +52,6 @@ export const NO_NUMBERING: readonly null[] = Array(10).fill(null);
 
 /** Returns the parameters of `quorate_stream_sequence` that follow the name. */
 export function parametersOf({ seen, tail, events, places, pending, isAnnounced }: PostgresPlan): (string | null)[] {
-  const indexes = [...events.keys()];
   const placeRow = (lane: number, run: readonly number[]): object => {
     const own = lane === -1 ? 'position' : 'offset';
     const other = lane === -1 ? 'offset' : 'position';
@@ -64,8 +63,8 @@ export function parametersOf({ seen, tail, events, places, pending, isAnnounced 
       times: arrayOf(run.map((at) => places[at]!.timeMs)),
     };
   };
-  const lanes = [...runsOf(indexes, () => -1), ...runsOf(indexes, (at) => places[at]!.partition)];
-  const keys = runsOf(indexes, (at) => events[at]!.hash);
+  const lanes = [...runsOf(events.length, () => -1), ...runsOf(events.length, (at) => places[at]!.partition)];
+  const keys = runsOf(events.length, (at) => events[at]!.hash);
   const positionOf = (at: number): number => places[at]!.position;
   return [
     arrayOf(seen.offsets),
@@ -81,19 +80,19 @@ export function parametersOf({ seen, tail, events, places, pending, isAnnounced 
   ];
 }
 
-/** Groups the indexes in their order, in runs that fit into a row. */
-function runsOf(indexes: readonly number[], groupOf: (at: number) => number): { group: number; run: number[] }[] {
+/** Groups the indexes below `count` in their order, in runs that fit into a row. */
+function runsOf(count: number, groupOf: (at: number) => number): { group: number; run: number[] }[] {
   const runs: { group: number; run: number[] }[] = [];
   const latest = new Map<number, number[]>();
-  for (const at of indexes) {
+  for (let at = 0; at < count; at++) {
     const group = groupOf(at);
-    let run = latest.get(group);
-    if (run === undefined || run.length === RUN_MAX) {
-      run = [];
-      latest.set(group, run);
-      runs.push({ group, run });
+    const run = latest.get(group);
+    if (run !== undefined && run.length < RUN_MAX) run.push(at);
+    else {
+      const next = [at];
+      latest.set(group, next);
+      runs.push({ group, run: next });
     }
-    run.push(at);
   }
   return runs;
 }

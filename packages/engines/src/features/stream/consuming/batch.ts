@@ -6,7 +6,7 @@ import { ANY, Instant, type OwnContext, rejects } from '@quorate/patterns/base';
 import type { StoredStreamEvent, StreamRange } from '../../../ports/stream-store.ts';
 import { sleepUnlessAborted } from '../../../runtime/async/time.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
-import type { HandlerRun } from '../../../runtime/handlers/handlers.ts';
+import type { HandlerRun, Invoke } from '../../../runtime/handlers/handlers.ts';
 import { awaitOutcome } from '../../../runtime/handlers/outcome.ts';
 import { Operation, type OperationCall } from '../../../runtime/tracing/operation.ts';
 import { boundary, checked } from '../../../runtime/validation/arguments.ts';
@@ -33,6 +33,7 @@ const CONSUME = new Operation('stream.consume');
  */
 const ACKNOWLEDGE_MS = 1000;
 const RETRY_MS = 250;
+const SKIPPED: unique symbol = Symbol('skipped');
 
 // Undefined where the module is missing, as in a browser. A static import would make the whole package fail to load.
 const asyncHooks = globalThis.process?.getBuiltinModule?.('node:async_hooks');
@@ -288,20 +289,25 @@ export class Batch<Tx> implements HandlerRun {
     if (!isHandled) return;
     tally.completed += events.length;
     const startedAtMs = this.#claim.nowMs + (startedAt - this.#claim.sentAt);
-    for (const { timeMs } of events) tally.wait.add(startedAtMs - timeMs);
+    for (let at = 0; at < events.length; at++) tally.wait.add(startedAtMs - events[at]!.timeMs);
   }
 
   async #callForEach(handler: StreamHandler<unknown>, events: readonly StoredStreamEvent[]): Promise<void> {
-    const { schema } = this.#config;
+    const { log, schema } = this.#config;
     const { signal } = this.#controller;
     const until = this.#now + ACKNOWLEDGE_MS;
-    for (const stored of events) {
+    for (let at = 0; at < events.length; at++) {
+      const stored = events[at]!;
       const startedAt = this.#now;
       if (startedAt > until || !this.#mayCall || stored.offset !== this.#offset + 1) return;
       this.#call = { events: [stored], startedAt };
       const attempt = this.#attempt;
       const event = schema === undefined ? this.#decoded(stored) : await this.#validated(stored);
-      await this.#invoke(() => handler(Object.assign(event, { attempt, signal })));
+      const result = await this.#invoke(() => handler(Object.assign(event, { attempt, signal })));
+      if (result === SKIPPED) return;
+      const pending = awaitOutcome(log.context.env, 'the handler', result);
+      if (pending instanceof Promise) await pending;
+      this.#advance();
     }
   }
 
@@ -315,7 +321,14 @@ export class Batch<Tx> implements HandlerRun {
     this.#transaction = new BatchTransaction(this.#config, this.cursor, next, signal);
     const { run: transaction, complete } = this.#transaction;
     const batch = { partition: this.cursor.slot, attempt: this.#attempt, signal, transaction, complete };
-    await this.#invoke(() => handler(valid, checked(batch, BATCH)));
+    if ((await this.#invoke(() => handler(valid, checked(batch, BATCH)))) !== SKIPPED) this.#advance();
+  }
+
+  /** Moves past the events of a call that has succeeded. */
+  #advance(): void {
+    const { events, startedAt } = this.#call!;
+    this.#offset = events.at(-1)!.offset;
+    this.#record(events, startedAt, true);
   }
 
   get #attempt(): number {
@@ -349,48 +362,60 @@ export class Batch<Tx> implements HandlerRun {
   }
 
   /**
-   * Runs `call`, which calls the handler with the events in `this.#call`. This method may first yield to the event
-   * loop. It skips `call` if the claim has ended or the consumer has begun to stop by then.
+   * Runs `call`, which calls the handler with the events in `this.#call`. It may first yield to the event loop, and
+   * resolves with `SKIPPED` if the claim has ended or the consumer has begun to stop by then. Otherwise it resolves
+   * with any result that the caller must still pass to `awaitOutcome`.
    */
-  async #invoke(call: () => unknown): Promise<void> {
-    const { log, group, handler, settings } = this.#config;
-    const { context } = log;
-    const isBatch = handler.kind === 'batch';
-    const { events, startedAt } = this.#call!;
-    await context.handlers.run(this, (invoke) => {
-      if (!this.#mayCall) return undefined;
-      const run = async (): Promise<void> => {
-        await invoke(
-          settings.isWrapped ? () => describeEvents(this.#config, events, this.#attempt, isBatch) : undefined,
-          async () =>
-            awaitOutcome(context.env, 'the handler', await (current === undefined ? call() : current.run(this, call))),
-        );
-        await this.#transaction?.ended();
-        this.#offset = events.at(-1)!.offset;
-        this.#record(events, startedAt, true);
-      };
-      if (!CONSUME.isObserved) return run();
-      const { id, partition, position } = events[0]!;
-      const operation: OperationCall<'stream.consume'> = {
-        engine: context.backend.name,
-        name: log.name,
-        group,
-        id,
-        partition,
-        position,
-        count: events.length,
-        attempt: this.#attempt,
-        traceContext: headersOf(events[0]!).trace,
-        traceContexts: isBatch
+  #invoke(call: () => unknown): unknown {
+    const { handlers } = this.#config.log.context;
+    return handlers.run(this, (invoke) => {
+      if (!this.#mayCall) return SKIPPED;
+      if (CONSUME.isObserved) return this.#callTraced(invoke, call);
+      return handlers.isWrapped || this.#transaction !== undefined
+        ? this.#callWrapped(invoke, call)
+        : this.#enter(call);
+    });
+  }
+
+  #enter(call: () => unknown): unknown {
+    return current === undefined ? call() : current.run(this, call);
+  }
+
+  /** Checks the handler's result inside the option `around`, and its transaction afterwards. */
+  async #callWrapped(invoke: Invoke, call: () => unknown): Promise<void> {
+    const { log, handler, settings } = this.#config;
+    const { events } = this.#call!;
+    const describe = () => describeEvents(this.#config, events, this.#attempt, handler.kind === 'batch');
+    await invoke(settings.isWrapped ? describe : undefined, async () =>
+      awaitOutcome(log.context.env, 'the handler', await this.#enter(call)),
+    );
+    await this.#transaction?.ended();
+  }
+
+  #callTraced(invoke: Invoke, call: () => unknown): Promise<void> {
+    const { log, group, handler } = this.#config;
+    const { events } = this.#call!;
+    const { id, partition, position } = events[0]!;
+    const operation: OperationCall<'stream.consume'> = {
+      engine: log.context.backend.name,
+      name: log.name,
+      group,
+      id,
+      partition,
+      position,
+      count: events.length,
+      attempt: this.#attempt,
+      traceContext: headersOf(events[0]!).trace,
+      traceContexts:
+        handler.kind === 'batch'
           ? events.map((event) => headersOf(event).trace).filter((each) => each !== undefined)
           : undefined,
-      };
-      return CONSUME.trace(operation, () =>
-        run().catch((error: unknown) => {
-          if (this.#controller.signal.aborted && this.#timedOut === undefined) operation.isInterrupted = true;
-          throw error;
-        }),
-      );
-    });
+    };
+    return CONSUME.trace(operation, () =>
+      this.#callWrapped(invoke, call).catch((error: unknown) => {
+        if (this.#controller.signal.aborted && this.#timedOut === undefined) operation.isInterrupted = true;
+        throw error;
+      }),
+    );
   }
 }

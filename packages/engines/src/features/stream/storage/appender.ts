@@ -113,7 +113,7 @@ export class Appender<Tx> {
     this.#log = log;
     this.#upkeep = upkeep;
     this.#batcher = new Batcher({
-      concurrentMax: 1,
+      concurrentMax: log.store.pipelines ? 2 : 1,
       sizeMax: MERGED_MAX_BYTES,
       // The callers of one request resume together. Deferring lets their next calls share a request too. Otherwise the
       // first of those calls would be sent alone.
@@ -126,7 +126,7 @@ export class Appender<Tx> {
     if (this.#log.locksKeys) return this.#appendAlone(call);
     const { events } = call;
     let size = 0;
-    for (const event of events) size += sizeOf(event);
+    for (let at = 0; at < events.length; at++) size += sizeOf(events[at]!);
     this.#lastMerged = this.#batcher.add({ events, outages: this.#outages }, size);
     return this.#lastMerged;
   }
@@ -153,33 +153,22 @@ export class Appender<Tx> {
     return done;
   }
 
-  /**
-   * Sends the calls in one request. Resolves when the next request may be sent, which can be before this one has ended.
-   * So the result is an array with a promise for each call's outcome.
-   */
-  async #send(calls: readonly QueuedCall[]): Promise<Promise<undefined>[]> {
+  /** Sends the calls in one request, and returns a rejected promise for each call that has failed. */
+  async #send(calls: readonly QueuedCall[]): Promise<(Promise<never> | undefined)[]> {
     if (this.#barrier !== undefined) await this.#barrier;
-    const previous = this.#inFlight;
-    const { errors } = this.#start(calls, previous);
-    await (this.#log.store.pipelines ? previous?.errors : errors);
-    return calls.map((call) =>
-      errors.then((failed) => {
-        if (failed.has(call)) throw failed.get(call);
-        return undefined;
-      }),
-    );
+    const [previous, id] = [this.#inFlight, this.#nextId()];
+    const errors = this.#writeAfter(previous, calls, id);
+    this.#inFlight = { id, errors };
+    const failed = await errors;
+    if (this.#inFlight?.id === id) this.#inFlight = undefined;
+    return calls.map((call) => (failed.has(call) ? Promise.reject(failed.get(call)) : undefined));
   }
 
-  #start(calls: readonly QueuedCall[], previous: Request | undefined): Request {
+  #nextId(): string {
     this.#count = (this.#count + 1) % 2 ** 32;
     if (this.#count === 0 || this.#producer === undefined)
       this.#producer = randomId(this.#log.context.env).slice(0, 16);
-    const id = this.#producer + this.#count.toString(16).padStart(8, '0');
-    const errors = this.#writeAfter(previous, calls, id).finally(() => {
-      if (this.#inFlight?.id === id) this.#inFlight = undefined;
-    });
-    this.#inFlight = { id, errors };
-    return this.#inFlight;
+    return this.#producer + this.#count.toString(16).padStart(8, '0');
   }
 
   /**
@@ -235,11 +224,12 @@ export class Appender<Tx> {
       mayBeStored ||= hasUnknownOutcome(error);
       return isTransient(error) && failures < ATTEMPTS_MAX;
     };
-    const refusal = await retry(this.#log.context.env, () => this.#attempt(call, id), { delayMs: 100, retryIf }).catch(
-      (error: unknown) => {
-        throw mayBeStored && error instanceof EngineError ? asUnknown(error) : error;
-      },
-    );
+    let refusal: StreamRefusal | undefined;
+    try {
+      refusal = await retry(this.#log.context.env, () => this.#attempt(call, id), { delayMs: 100, retryIf });
+    } catch (error) {
+      throw mayBeStored && error instanceof EngineError ? asUnknown(error) : error;
+    }
     if (refusal !== undefined) await this.#write(afterRefusal(this.#log, call, refusal), id, mayBeStored);
   }
 
@@ -247,7 +237,7 @@ export class Appender<Tx> {
     const log = this.#log;
     const timeoutMs = log.settings.timeoutMs * Math.ceil(call.events.length / STREAM_PAGE_MAX);
     try {
-      await this.#upkeep.beforeAppend();
+      if (!this.#upkeep.isReady) await this.#upkeep.beforeAppend();
       return await log.request(
         (store) => store.append(log.name, { ...appendOf(log, id, true, call), follows }),
         timeoutMs,
@@ -260,7 +250,7 @@ export class Appender<Tx> {
 
   #merged(calls: readonly Call[]): Call {
     const events: RequestedEvent[] = [];
-    for (const call of calls) for (const event of call.events) events.push(event);
+    for (let at = 0; at < calls.length; at++) events.push(...calls[at]!.events);
     return { events: withoutRepeats(this.#log.context.values, this.#log.name, events) };
   }
 }

@@ -9,9 +9,18 @@ export class PendingWrites {
     shutdown.join({ flush: () => (this.#all.size === 0 ? undefined : this.#all.emptied()) });
   }
 
-  track<T>(write: Promise<T>): Promise<T> {
-    const end = (): unknown => this.#all.delete(write);
+  /** Makes `close()` wait until `leave` is called. */
+  enter(write: Promise<unknown>): void {
     this.#all.add(write);
+  }
+
+  leave(write: Promise<unknown>): void {
+    this.#all.delete(write);
+  }
+
+  track<T>(write: Promise<T>): Promise<T> {
+    const end = (): void => this.leave(write);
+    this.enter(write);
     write.then(end, end);
     return write;
   }

@@ -33,6 +33,11 @@ export class Upkeep<Tx> {
     return this.#log.keepMs < Infinity && this.#remindedAtMs < this.#log.nowMs + MARGIN_MS;
   }
 
+  /** Whether `beforeAppend` has nothing to do. */
+  get isReady(): boolean {
+    return this.#log.isOpen && !this.#lacksReminder;
+  }
+
   /** Creates the stream if necessary, and stores a reminder so that the new events expire even if this process ends. */
   async beforeAppend(): Promise<void> {
     const log = this.#log;
@@ -47,7 +52,7 @@ export class Upkeep<Tx> {
    */
   afterAppendWithin(): void {
     const log = this.#log;
-    if (log.isOpen && !this.#lacksReminder) return void this.run();
+    if (this.isReady) return void this.run();
     const open = async (): Promise<void> => {
       await this.beforeAppend().catch((error: unknown) => warnOfMaintenance(log, error));
       this.#opening = undefined;
