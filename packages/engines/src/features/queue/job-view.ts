@@ -52,6 +52,15 @@ const METHODS = checked(
 const READ_OWNER = Symbol('attempt');
 type Owned = { readonly [READ_OWNER]: () => Owner };
 
+/** Binding this function allocates half as much as a closure. */
+function itself(this: Owner): Owner {
+  return this;
+}
+
+function completeSynchronously(this: Owned, tx: unknown, result: unknown): void {
+  this[READ_OWNER]().completeSynchronously(tx, result);
+}
+
 /**
  * The getter of `job.signal`, which all jobs share. If each job had its own getter, V8 would store the job as a hash
  * table, which costs more than running a trivial handler.
@@ -73,9 +82,6 @@ export function callerOfJob(job: Pick<QueueJob, 'id'>): Caller {
 /** Builds the job for a handler. Its functions are bound, so that the handler can destructure it. */
 export function jobViewOf<Tx>(attempt: JobOwner<Tx>, number: number, data: unknown): QueueJob<unknown, unknown, Tx> {
   const owner = attempt as Owner;
-  // `readOwner` is declared outside the object literal below. If it were defined there, under a computed key, V8 would
-  // set the function's name at run time, which is slow.
-  const readOwner = (): Owner => owner;
   const view = {
     id: owner.id,
     key: owner.key,
@@ -86,8 +92,8 @@ export function jobViewOf<Tx>(attempt: JobOwner<Tx>, number: number, data: unkno
     postpone: METHODS.postpone.bind(owner),
     transaction: METHODS.transaction.bind(owner),
     complete: METHODS.complete.bind(owner),
-    [COMPLETE_WITHIN]: owner.completeSynchronously.bind(owner),
-    [READ_OWNER]: readOwner,
+    [COMPLETE_WITHIN]: completeSynchronously,
+    [READ_OWNER]: itself.bind(owner),
   };
   return Object.defineProperty(view, 'signal', SIGNAL) as unknown as QueueJob<unknown, unknown, Tx>;
 }

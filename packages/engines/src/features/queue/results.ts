@@ -119,13 +119,16 @@ export class Results {
     this.#context = context;
   }
 
+  get hasWaiters(): boolean {
+    return this.#byJob.size > 0;
+  }
+
   /**
    * Wakes the callers that wait for job `id`, after a local worker has settled an attempt of it.
    *
    * @param status How the job has finished, if the worker knows that.
    */
   notify(id: string, status?: Status): void {
-    if (this.#byJob.size === 0) return;
     for (const waiter of this.#byJob.get(id) ?? []) {
       waiter.status = status;
       waiter.pacer.wake();

@@ -9,17 +9,13 @@ import type {
   QueueStore,
 } from '../../../ports/queue-store.ts';
 import type { Context } from '../../../runtime/context.ts';
-import { EngineError, invalid, truncate } from '../../../runtime/errors/engine-error.ts';
-import { errorDetailsOf } from '../../../runtime/errors/error-details.ts';
-import { decideRetry } from '../../../runtime/errors/retry-decision.ts';
+import { EngineError, invalid } from '../../../runtime/errors/engine-error.ts';
 import type { Caller } from '../../../runtime/handlers/caller.ts';
-import type { HandlerRun, Invoke } from '../../../runtime/handlers/handlers.ts';
-import { guardedDelay } from '../../../runtime/handlers/listeners.ts';
+import type { HandlerTask, Invoke } from '../../../runtime/handlers/handlers.ts';
 import { awaitOutcome } from '../../../runtime/handlers/outcome.ts';
 import type { StoredWork } from '../../../runtime/handlers/work-hooks.ts';
 import { Operation, type OperationCall } from '../../../runtime/tracing/operation.ts';
 import { clampDuration } from '../../../runtime/validation/arguments.ts';
-import { awaitCodec } from '../../../runtime/values/await-codec.ts';
 import { visibleKeyOf } from '../../queue-jobs/debounce-keys.ts';
 import type { QueueDelay } from '../../queue-jobs/job-options.ts';
 import { dueOf, historyIn, type StoredOptions, VALUE_MAX_BYTES } from '../../queue-jobs/new-jobs.ts';
@@ -37,14 +33,19 @@ import {
   pinClaim,
   runTransaction,
 } from './job-transaction.ts';
+import { completionWith, failureOf } from './outcomes.ts';
 import { WorkerName } from './worker-name.ts';
 
 const RUN = new Operation('queue.run');
 
 const PROGRESS_MAX_BYTES = 16_384;
-const ERROR_MAX_LENGTH = 2000;
+const NO_OPTIONS: StoredOptions = {};
 
 export const RELEASE: QueueOutcome = { kind: 'release', delayMs: 0 };
+const COMPLETION: QueueOutcome = { kind: 'complete', result: undefined };
+
+/** Receives the outcome to store. If that is undefined, the claim is left to expire, which counts as a crash. */
+type OnEnd<Tx> = (attempt: Attempt<Tx>, outcome: QueueOutcome | undefined) => void;
 
 /**
  * An internal handler, such as that of a workflow. Unlike an application's handler, it returns the outcome to store for
@@ -97,7 +98,7 @@ export interface WorkerState {
 /** Why a handler was asked to stop. The isolation of a suspect interrupts other jobs as a `shutdown` does. */
 export type Interruption = 'shutdown' | 'cancelled' | 'lost' | 'timeout';
 
-export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
+export class Attempt<Tx> implements HandlerTask, JobOwner<Tx> {
   readonly feature = 'queue';
   readonly job: ClaimedQueueJob;
   readonly claimId: string;
@@ -116,6 +117,8 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
   since: Instant;
   /** For how long the attempt has run, once it has ended. */
   tookMs: number | undefined;
+  /** The outcome to store, once the worker has ended the attempt. */
+  outcome: QueueOutcome | undefined;
   /** The latest value of `job.progress()`, encoded. Undefined once the store has confirmed it. */
   progress: string | undefined;
   /**
@@ -130,7 +133,6 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
    * callback to learn that its claim was lost after a shutdown had already interrupted it.
    */
   onInterrupt: ((kind: Interruption, reason: unknown) => void) | undefined;
-  readonly history: JobHistory;
   /** The error with which the attempt has failed. */
   error: unknown;
   /** Resolves when the latest request to renew this attempt's claim has ended. */
@@ -142,8 +144,12 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
    */
   pin: 'none' | 'pinning' | 'pinned' = 'none';
   readonly #options: StoredOptions;
+  /** Created on demand if the job has no options, because most such jobs never get a history. */
+  #history: JobHistory | undefined;
   /** The latest progress and history that renewals have carried. */
   #renewed: Pick<QueueClaim, 'progress' | 'options'> | undefined;
+  #handler: QueueHandler<unknown, unknown, Tx> | undefined;
+  #onEnd: OnEnd<Tx> | undefined;
   #hasStarted = false;
   /** Set once `job.transaction()` has committed. */
   #isCommitted = false;
@@ -167,10 +173,19 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
     this.receivedAt = claimedAt;
     this.renewedAt = claimedAt;
     this.since = claimedAt;
-    this.#options = historyIn(config.context.values, job.options);
-    const { context, handler, settings } = config;
+    this.#options = job.options === undefined ? NO_OPTIONS : historyIn(config.context.values, job.options);
+    if (job.options !== undefined) this.#history = this.#newHistory();
+  }
+
+  get history(): JobHistory {
+    this.#history ??= this.#newHistory();
+    return this.#history;
+  }
+
+  #newHistory(): JobHistory {
+    const { context, handler, settings } = this.config;
     const isUsers = handler.kind !== 'outcome' && settings.isInternal !== true;
-    this.history = new JobHistory(context.values, this.#options, isUsers ? context.state(WorkerName).text : undefined);
+    return new JobHistory(context.values, this.#options, isUsers ? context.state(WorkerName).text : undefined);
   }
 
   /** The id by which the application knows the job. */
@@ -207,8 +222,8 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
   }
 
   get claim(): QueueClaim {
-    const { job, claimId, progress, history, pin } = this;
-    return { id: job.id, claimId, progress, options: history.unsaved, isPinned: pin === 'pinned' || undefined };
+    const { job, claimId, progress, pin } = this;
+    return { id: job.id, claimId, progress, options: this.#history?.unsaved, isPinned: pin === 'pinned' || undefined };
   }
 
   /**
@@ -224,7 +239,7 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
 
   /** Whether the attempt has unsaved progress or history that renewing its claim would store. */
   get hasReport(): boolean {
-    return this.pin === 'none' && (this.progress ?? this.history.unsaved) !== undefined;
+    return this.pin === 'none' && (this.progress ?? this.#history?.unsaved) !== undefined;
   }
 
   /**
@@ -235,23 +250,39 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
     if (isPinned) return;
     this.#renewed = { progress: progress ?? this.#renewed?.progress, options: options ?? this.#renewed?.options };
     if (this.progress === progress) this.progress = undefined;
-    this.history.confirm(options);
+    this.#history?.confirm(options);
   }
 
   settlement(outcome: QueueOutcome): QueueSettlement {
-    const settlement: QueueSettlement = Object.assign(this.lastClaim, outcome);
-    if (settlement.kind === 'complete') {
+    const { id, claimId, progress, options, isPinned } = this.lastClaim;
+    if (outcome.kind === 'complete') {
       const { keepMs, onCompleted } = this.config.settings;
       // With `keepMs: 0` the store may delete the job immediately. An `onCompleted` hook rules that out: if the store's
       // response is lost, the worker must read the job to decide whether to call the hook.
-      return keepMs === 0 && onCompleted === undefined ? Object.assign(settlement, { isDiscarded: true }) : settlement;
+      const isDiscarded = (keepMs === 0 && onCompleted === undefined) || undefined;
+      const completion = {
+        id,
+        claimId,
+        progress,
+        options,
+        isPinned,
+        kind: outcome.kind,
+        result: undefined,
+        isDiscarded,
+      };
+      return outcome === COMPLETION ? completion : Object.assign(completion, outcome);
     }
+    const settlement: QueueSettlement = { id, claimId, progress, options, isPinned, ...outcome };
     if (settlement.kind === 'fail' && this.config.settings.holdsKeys) return { ...settlement, keepsSlot: true };
     const { dedupeKey } = this.#options;
     const hasNeverStarted = !this.#hasStarted && this.job.attempt === 1 && this.#options.errors === undefined;
     return settlement.kind === 'release' && dedupeKey !== undefined && hasNeverStarted
       ? { ...settlement, dedupeKey }
       : settlement;
+  }
+
+  get attemptsMax(): number {
+    return this.#options.attemptsMax ?? this.config.settings.attemptsMax;
   }
 
   get runMaxMs(): number {
@@ -283,7 +314,7 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
   /**
    * Runs an internal handler. Unlike `run`, it applies no retry policy, because the handler returns the outcome itself.
    */
-  async runToOutcome(handler: OutcomeHandler): Promise<QueueOutcome | undefined> {
+  runToOutcome(handler: OutcomeHandler): Promise<QueueOutcome | undefined> {
     const { context, name } = this.config;
     const { key, attempt } = this.job;
     return context.handlers.run(this, () => {
@@ -291,36 +322,76 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
       if (!RUN.isObserved) return handler(this);
       const [id, traceContext] = [this.id, this.#options.trace];
       return RUN.trace({ engine: context.backend.name, name, id, key, attempt, traceContext }, () => handler(this));
-    });
+    }) as Promise<QueueOutcome | undefined>;
   }
 
-  /**
-   * Runs the application's handler, and returns the outcome to store. Resolves with undefined if the claim should be
-   * left to expire, which counts as a crash. Never rejects.
-   */
-  async run(handler: QueueHandler<unknown, unknown, Tx>): Promise<QueueOutcome | undefined> {
-    const { context, resultSchema } = this.config;
+  /** Runs the application's handler, and calls `onEnd` afterwards. It never throws, or calls `onEnd` synchronously. */
+  run(handler: QueueHandler<unknown, unknown, Tx>, onEnd: OnEnd<Tx>): void {
+    const { rateLimits, pins } = this.shared;
+    this.#handler = handler;
+    this.#onEnd = onEnd;
+    if (pins === 'handlers' || rateLimits.appliesTo(this.key)) return void this.#runAfterRequests();
+    this.recordWait();
+    this.config.context.handlers.start(this);
+  }
+
+  /** Counts the job against its rate limits and pins its claim, before the handler starts. */
+  async #runAfterRequests(): Promise<void> {
     const { rateLimits, pins } = this.shared;
     if (rateLimits.appliesTo(this.key)) {
       const delayMs = await rateLimits.refusal(this.key);
-      if (delayMs !== undefined) return { kind: 'release', delayMs };
+      if (delayMs !== undefined) return this.#end({ kind: 'release', delayMs });
     }
     this.recordWait();
     try {
       if (pins === 'handlers') await pinClaim(this);
-      const result = await context.handlers.run(this, (invoke) => this.#callHandler(handler, invoke));
-      if (this.mayBeCompleted && !this.#isCommitted && this.#postponement === undefined) await checkCommitted(this);
-      if (this.#postponement !== undefined) return this.#postponement;
-      const output =
-        resultSchema && !this.mayBeCompleted ? await validated(resultSchema, result, 'the result') : result;
-      const text = awaitCodec(context, () => this.resultText(output));
-      if (!(text instanceof Promise)) return { kind: 'complete', result: text };
-      return { kind: 'complete', result: await text.catch((error) => context.values.encodeRefusal(error)) };
     } catch (error) {
-      if (this.#postponement !== undefined) return this.#postponement;
-      if (this.#interruption === undefined) return this.failure(error);
-      return this.#wasAskedToStop ? RELEASE : undefined;
+      return this.onError(error);
     }
+    this.config.context.handlers.start(this);
+  }
+
+  perform(invoke: Invoke): unknown {
+    const { context, schema } = this.config;
+    if (context.handlers.isWrapped || RUN.isObserved || schema !== undefined) return this.#callWrapped(invoke);
+    return this.#callWith(context.values.decode(this.job.data));
+  }
+
+  onResult(returned: unknown): void {
+    const { context, resultSchema } = this.config;
+    let outcome: QueueOutcome | Promise<QueueOutcome>;
+    try {
+      const result = awaitOutcome(context.env, 'the handler', returned);
+      const needsChecks = result instanceof Promise || this.mayBeCompleted || resultSchema !== undefined;
+      outcome = needsChecks ? this.#checkedOutcome(result) : (this.#postponement ?? this.#completion(result));
+    } catch (error) {
+      return this.onError(error);
+    }
+    if (outcome instanceof Promise) void outcome.then(this.#end.bind(this), this.onError.bind(this));
+    else this.#end(outcome);
+  }
+
+  onError(error: unknown): void {
+    if (this.#postponement !== undefined) this.#end(this.#postponement);
+    else if (this.#interruption === undefined) this.#end(failureOf(this, error));
+    else this.#end(this.#wasAskedToStop ? RELEASE : undefined);
+  }
+
+  #end(outcome: QueueOutcome | undefined): void {
+    this.#onEnd!(this, outcome);
+  }
+
+  async #checkedOutcome(pending: unknown): Promise<QueueOutcome> {
+    const { resultSchema } = this.config;
+    const result = await pending;
+    if (this.mayBeCompleted && !this.#isCommitted && this.#postponement === undefined) await checkCommitted(this);
+    if (this.#postponement !== undefined) return this.#postponement;
+    const needsValidation = resultSchema !== undefined && !this.mayBeCompleted;
+    return this.#completion(needsValidation ? await validated(resultSchema, result, 'the result') : result);
+  }
+
+  #completion(result: unknown): QueueOutcome | Promise<QueueOutcome> {
+    return result === undefined ? COMPLETION : completionWith(this, result);
   }
 
   /** Whether a shutdown or a cancellation interrupted the attempt, as opposed to a timeout or a lost claim. */
@@ -328,87 +399,26 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
     return this.#interruption?.kind === 'shutdown' || this.#interruption?.kind === 'cancelled';
   }
 
-  /** Decides between a retry and a dead letter. */
-  failure(error: unknown): QueueOutcome {
-    const { context, name, settings } = this.config;
-    this.#record(error);
-    const failures = this.job.attempt - this.job.crashes;
-    const text = truncate(reasonOf(error), ERROR_MAX_LENGTH);
-    const decision = decideRetry(error, {
-      hasAttemptsLeft: failures < (this.#options.attemptsMax ?? settings.attemptsMax),
-      delayMs: () => this.#retryDelayMs(failures, error),
-    });
-    if (decision.kind === 'give-up') return this.#deadLetter(text, error);
-    const message = `job ${this.id} of queue ${name} failed and will be retried: ${text}`;
-    context.warnings.once('QUORATE_QUEUE', message, {
-      key: `retry ${name} ${text}`,
-      error,
-      work: context.hooks.fieldsOf(this.describe()),
-    });
-    return { kind: 'retry', error: context.values.encodeText(text), delayMs: decision.delayMs };
-  }
-
-  /** Returns the outcome that dead-letters a job which has been found to crash its workers. */
-  crashFailure(): QueueOutcome {
-    const text = `its worker crashed or stalled ${this.job.crashes} times`;
-    if (this.config.handler.kind !== 'outcome')
-      this.#record(new EngineError('refused', text, { reason: 'job-failed' }));
-    this.history.isolation = undefined;
-    return this.#deadLetter(text);
-  }
-
-  #record(error: unknown): void {
-    this.error = error;
-    this.history.fail(this.job.attempt, this.config.context.env.clock.wall(), errorDetailsOf(error));
-  }
-
-  #deadLetter(error: string, thrown?: unknown): QueueOutcome {
-    const { context, name } = this.config;
-    const work = this.describe();
-    const message = `job ${this.id} of queue ${name} is being dead-lettered: ${error}`;
-    context.warnings.emit(
-      'QUORATE_QUEUE',
-      message,
-      thrown,
-      context.hooks.fieldsOf(work, work.kind === 'queue' ? 'dead' : 'stuck'),
-    );
-    return { kind: 'fail', error: context.values.encodeText(error) };
-  }
-
-  #retryDelayMs(failures: number, error: unknown): number {
-    const { context, name, settings } = this.config;
-    const { retryDelayMs, defaultDelayMs } = settings;
-    return guardedDelay(
-      context.warnings,
-      'QUORATE_QUEUE',
-      `queue ${name}`,
-      retryDelayMs,
-      defaultDelayMs,
-    )(failures, error);
-  }
-
-  #callHandler(handler: QueueHandler<unknown, unknown, Tx>, invoke: Invoke): Promise<unknown> {
+  /** Calls the handler inside the option `around` and the trace's span, so that both see how it has really ended. */
+  #callWrapped(invoke: Invoke): unknown {
     const { context, name, schema, isOwnHandler } = this.config;
-    const { attempt, data } = this.job;
-    const { id, key } = this;
     const isInBatch = this.config.handler.kind === 'batch';
     const callOnce = async (): Promise<unknown> => {
-      const decoded = context.values.decode(data);
+      const decoded = context.values.decode(this.job.data);
       // The `around` hook of a batch needs the stored context of every job. Decoding it here first makes an invalid
       // context fail only its own job, and not the whole batch.
       if (isInBatch && context.hooks.hasAround) context.values.decode(this.#options.context);
       const payload = schema === undefined ? decoded : await validated(schema, decoded, 'the payload');
-      if (this.#interruption !== undefined) throw this.#interruption.reason;
-      this.#hasStarted = true;
-      return awaitOutcome(this.config.context.env, 'the handler', await handler(jobViewOf(this, attempt, payload)));
+      return awaitOutcome(context.env, 'the handler', await this.#callWith(payload));
     };
     const describe = isOwnHandler === true ? undefined : () => this.describe();
-    // `invoke` runs the application's handler inside the `around` hook. For a job in a batch, `handler` is only
+    // `invoke` runs the application's handler inside the `around` hook. For a job in a batch, the handler is only
     // `Batch.join`, so `invoke` is skipped here. `Batch` applies the hook once, when it calls the application's
     // handler.
     const run = isInBatch ? callOnce : () => invoke(describe, callOnce);
     if (!RUN.isObserved) return run();
-    const traceContext = this.#options.trace;
+    const { id, key } = this;
+    const [{ attempt }, traceContext] = [this.job, this.#options.trace];
     const call: OperationCall<'queue.run'> = { engine: context.backend.name, name, id, key, attempt, traceContext };
     return RUN.trace(call, () =>
       run().catch((error: unknown) => {
@@ -416,6 +426,13 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
         throw error;
       }),
     );
+  }
+
+  #callWith(payload: unknown): unknown {
+    if (this.#interruption !== undefined) throw this.#interruption.reason;
+    this.#hasStarted = true;
+    const handler = this.#handler!;
+    return handler(jobViewOf(this, this.job.attempt, payload));
   }
 
   report(progress: unknown): void {

@@ -15,10 +15,12 @@ import { withTimeout } from '../../../runtime/async/time.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { Suspects } from '../../../runtime/handlers/suspects.ts';
 import { REQUEST_TIMEOUT_MS } from '../../../runtime/intercept.ts';
+import type { QueueBatchHandler } from '../job.ts';
 import { cancellation } from '../results.ts';
-import { type Attempt, RELEASE, type WorkerConfig } from './attempt.ts';
+import { type Attempt, type OutcomeHandler, RELEASE, type WorkerConfig } from './attempt.ts';
 import { Batch } from './batch.ts';
 import { hasCrashedAlone, needsIsolation, noteAfter } from './crashes.ts';
+import { crashFailureOf, failureOf } from './outcomes.ts';
 import { Prefetch } from './prefetch.ts';
 import { Trial } from './trial.ts';
 
@@ -37,10 +39,10 @@ interface Call {
 
 export class ClaimedJobs<Tx> {
   /**
-   * The attempts that have ended, with their outcomes. The worker sends each outcome to the store, and calls `forget`
-   * once the store has confirmed it.
+   * The attempts that have an `outcome`, in the order of their ends. The worker sends the first ones to the store, and
+   * calls `forget` once the store has confirmed them.
    */
-  readonly ended: Map<Attempt<Tx>, QueueOutcome> = new Map();
+  readonly ended: Attempt<Tx>[] = [];
   readonly #prefetched = new Set<Attempt<Tx>>();
   /**
    * A single iterator over `#prefetched`, which is reused and never advanced past the end. A new iterator for each job
@@ -51,6 +53,7 @@ export class ClaimedJobs<Tx> {
   readonly #running = new Map<Attempt<Tx>, Call>();
   readonly #prefetch: Prefetch;
   readonly #config: WorkerConfig<Tx>;
+  readonly #suspects: Suspects;
   readonly #onChange: () => void;
   readonly #onRoom: () => void;
   readonly #tickMs: number;
@@ -73,18 +76,19 @@ export class ClaimedJobs<Tx> {
   #isHeldBack = false;
 
   /**
-   * @param onChange Called when a job has ended.
+   * @param onChange Called when a job has ended, unless others have ended too and more are about to start.
    * @param onRoom Called when jobs may start that could not before.
    */
   constructor(config: WorkerConfig<Tx>, onChange: () => void, onRoom: () => void) {
     this.#onRoom = onRoom;
     this.#config = config;
+    this.#suspects = Suspects.of(config.context.env);
     this.#prefetch = new Prefetch(config.context.memory.readAhead);
     this.#onChange = onChange;
     this.#tickMs = Math.min(TICK_MAX_MS, config.settings.ttlMs / 20);
     this.#validMs = config.settings.ttlMs - 2 * this.#tickMs;
     if (config.settings.isInternal) return;
-    this.#interrupter = Suspects.of(config.context.env).onIsolation((reason) => {
+    this.#interrupter = this.#suspects.onIsolation((reason) => {
       // Interrupting a trial could make two suspects interrupt each other forever.
       for (const attempt of this.#running.keys())
         if (attempt !== this.#trial?.attempt) attempt.interrupt('shutdown', reason);
@@ -92,7 +96,7 @@ export class ClaimedJobs<Tx> {
   }
 
   get isEmpty(): boolean {
-    return this.#prefetched.size + this.#isolating.size + this.#running.size + this.ended.size === 0;
+    return this.#prefetched.size + this.#isolating.size + this.#running.size + this.ended.length === 0;
   }
 
   get runningCount(): number {
@@ -122,7 +126,8 @@ export class ClaimedJobs<Tx> {
 
   add(attempts: readonly Attempt<Tx>[], mayStart: boolean): void {
     const now = this.#now;
-    for (const attempt of attempts) {
+    for (let at = 0; at < attempts.length; at++) {
+      const attempt = attempts[at]!;
       attempt.since = attempt.receivedAt = now;
       this.#prefetched.add(attempt);
     }
@@ -138,9 +143,11 @@ export class ClaimedJobs<Tx> {
     for (const attempt of [...this.#prefetched, ...this.#isolating]) this.#end(attempt, RELEASE);
   }
 
-  forget(attempt: Attempt<Tx>): void {
-    this.ended.delete(attempt);
-    if (attempt === this.#trial?.attempt) this.#endTrial();
+  /** Forgets the first `count` attempts of `ended`. */
+  forget(count: number): void {
+    const trialAt = this.#trial === undefined ? -1 : this.ended.indexOf(this.#trial.attempt);
+    this.ended.splice(0, count);
+    if (trialAt >= 0 && trialAt < count) this.#endTrial();
   }
 
   /** Asks the running handlers to stop. */
@@ -156,7 +163,8 @@ export class ClaimedJobs<Tx> {
   /** Forgets all jobs and stops the timer. Any remaining claims are not released, so they expire. */
   clear(): void {
     for (const { turn } of this.#running.values()) turn?.[Symbol.dispose]();
-    for (const stage of [this.#prefetched, this.#isolating, this.#running, this.ended]) stage.clear();
+    for (const stage of [this.#prefetched, this.#isolating, this.#running]) stage.clear();
+    this.ended.length = 0;
     this.#endTrial();
     this.#interrupter?.[Symbol.dispose]();
     this.#calls = 0;
@@ -172,9 +180,9 @@ export class ClaimedJobs<Tx> {
    * It then begins the trial of a job that needs isolation, or puts that job off if the process has another trial.
    */
   #screen(crashed: readonly Attempt<Tx>[]): void {
-    const { context, settings } = this.#config;
+    const { settings } = this.#config;
     for (const each of crashed)
-      if (hasCrashedAlone(each.job, each.history.isolation)) this.#end(each, each.crashFailure());
+      if (hasCrashedAlone(each.job, each.history.isolation)) this.#end(each, crashFailureOf(each));
     // This process may be about to crash, and a crash counts against every claimed job. A job that is only prefetched
     // could therefore wrongly become a suspect. So if more jobs are claimed than can start now, release all that have
     // not started, and reset the prefetch size.
@@ -184,7 +192,7 @@ export class ClaimedJobs<Tx> {
     }
     for (const attempt of crashed) {
       if (!needsIsolation(attempt.job, attempt.history.isolation) || !this.#prefetched.has(attempt)) continue;
-      const reservation = Suspects.of(context.env).tryOpenTrial();
+      const reservation = this.#suspects.tryOpenTrial();
       // Without the delay, this job would be claimed again immediately, and would block the suspects behind it.
       if (reservation === undefined) this.#end(attempt, { kind: 'release', delayMs: Math.ceil(settings.ttlMs / 2) });
       else void this.#try(new Trial(attempt, reservation, () => this.#renewNow(attempt)));
@@ -199,7 +207,7 @@ export class ClaimedJobs<Tx> {
     this.#isolating.add(attempt);
     const verdict = await trial.prepare(() => this.#freeSlot());
     if (!this.#isolating.has(attempt)) return;
-    if (verdict === 'culprit') return this.#end(attempt, attempt.crashFailure());
+    if (verdict === 'culprit') return this.#end(attempt, crashFailureOf(attempt));
     attempt.since = this.#now;
     if (this.#hasExpired(attempt)) return this.#end(attempt, RELEASE);
     this.#onFreeSlot = undefined;
@@ -239,16 +247,17 @@ export class ClaimedJobs<Tx> {
   };
 
   #startJobs(): void {
-    const { context, settings } = this.#config;
+    const { settings } = this.#config;
     while (this.#calls < settings.concurrentMax && this.#prefetched.size > 0 && this.#onFreeSlot === undefined) {
       const attempts = this.#takePrefetched();
-      if (attempts.length === 0) continue;
+      if (attempts === undefined) continue;
       if (settings.isInternal) {
         this.#start(attempts, undefined);
         continue;
       }
-      const crashes = attempts.reduce((most, { job }) => Math.max(most, job.crashes), 0);
-      const turn = Suspects.of(context.env).tryEnter(crashes, settings.ttlMs, this.#onRetry);
+      let crashes = 0;
+      for (const { job } of attempts) crashes = Math.max(crashes, job.crashes);
+      const turn = this.#suspects.tryEnter(crashes, settings.ttlMs, this.#onRetry);
       if (turn !== undefined) this.#start(attempts, turn, crashes < SUSPECT_CRASHES ? 0 : this.#headStartMs());
       else {
         // The process may not start these jobs now, because it is running a suspect. Release them: another worker may
@@ -276,13 +285,15 @@ export class ClaimedJobs<Tx> {
   }
 
   /** Returns up to `sizeMax` prefetched jobs for one call of the handler. Releases any whose claim may have expired. */
-  #takePrefetched(): Attempt<Tx>[] {
-    const attempts: Attempt<Tx>[] = [];
+  #takePrefetched(): Attempt<Tx>[] | undefined {
+    // A literal has the exact size, whereas the first `push` to an empty array reserves 17 elements.
+    let attempts: Attempt<Tx>[] | undefined;
     const now = this.#now;
-    while (attempts.length < Math.min(this.#config.settings.sizeMax, this.#prefetched.size)) {
+    while ((attempts?.length ?? 0) < Math.min(this.#config.settings.sizeMax, this.#prefetched.size)) {
       const attempt = this.#nextPrefetched.next().value!;
       attempt.since = now;
       if (this.#hasExpired(attempt, now)) this.#end(attempt, RELEASE);
+      else if (attempts === undefined) attempts = [attempt];
       else attempts.push(attempt);
     }
     return attempts;
@@ -296,41 +307,46 @@ export class ClaimedJobs<Tx> {
       this.#running.set(attempt, call);
     }
     if (delayMs === 0) this.#call(attempts);
-    else after(this.#config.context.env, delayMs, () => this.#call(attempts.filter((each) => this.#running.has(each))));
+    else this.#callAfter(delayMs, attempts);
+  }
+
+  #callAfter(delayMs: number, attempts: readonly Attempt<Tx>[]): void {
+    after(this.#config.context.env, delayMs, () => this.#call(attempts.filter((each) => this.#running.has(each))));
   }
 
   #call(attempts: readonly Attempt<Tx>[]): void {
-    const { handler, settings } = this.#config;
+    const { handler } = this.#config;
     if (attempts.length === 0) return;
-    if (handler.kind !== 'batch') {
-      const attempt = attempts[0]!;
-      const ending =
-        handler.kind === 'single'
-          ? attempt.run(handler.run)
-          : settings.isInternal
-            ? handler.run(attempt)
-            : attempt.runToOutcome(handler.run);
-      void ending.then((outcome) => this.#finish(attempt, outcome));
-      return;
-    }
-    const batch = new Batch(this.#config, handler.run, attempts);
-    for (const [position, attempt] of attempts.entries())
-      void attempt
-        .run((job) => batch.join(position, job))
-        .then((outcome) => {
-          batch.leave(position);
-          this.#finish(attempt, outcome);
-        });
+    if (handler.kind === 'single') attempts[0]!.run(handler.run, this.#finish);
+    else if (handler.kind === 'batch') this.#callBatch(handler.run, attempts);
+    else this.#callInternal(handler.run, attempts[0]!);
   }
 
-  #finish(attempt: Attempt<Tx>, outcome: QueueOutcome | undefined): void {
+  #callBatch(handler: QueueBatchHandler<unknown, unknown, Tx>, attempts: readonly Attempt<Tx>[]): void {
+    const batch = new Batch(this.#config, handler, attempts);
+    for (const [position, attempt] of attempts.entries())
+      attempt.run(
+        (job) => batch.join(position, job),
+        (_, outcome) => {
+          batch.leave(position);
+          this.#finish(attempt, outcome);
+        },
+      );
+  }
+
+  #callInternal(handler: OutcomeHandler, attempt: Attempt<Tx>): void {
+    const ending = this.#config.settings.isInternal ? handler(attempt) : attempt.runToOutcome(handler);
+    void ending.then((outcome) => this.#finish(attempt, outcome));
+  }
+
+  readonly #finish = (attempt: Attempt<Tx>, outcome: QueueOutcome | undefined): void => {
     attempt.tookMs ??= this.#now - attempt.since;
     // A job that has crashed before must not raise the prefetch size. The next jobs in the queue probably come from the
     // same crash, and if they were prefetched, another crash would count against them before they start.
     if (attempt.job.crashes === 0) this.#prefetch.finished(attempt.tookMs, attempt.job.data.length);
     this.#end(attempt, outcome);
     this.#startJobs();
-  }
+  };
 
   /**
    * Moves an attempt to `ended`, or forgets it if `outcome` is undefined, so that its claim expires. Later calls for
@@ -345,9 +361,11 @@ export class ClaimedJobs<Tx> {
       this.#onFreeSlot?.();
     }
     if (attempt === this.#trial?.attempt) this.#trial.end(outcome);
-    if (outcome === undefined) this.forget(attempt);
-    else this.ended.set(attempt, outcome);
-    this.#onChange();
+    attempt.outcome = outcome;
+    if (outcome !== undefined) this.ended.push(attempt);
+    else if (attempt === this.#trial?.attempt) this.#endTrial();
+    // The worker has already been told of an earlier end, and waits for the prefetched jobs to start.
+    if (this.ended.length <= 1 || this.#prefetched.size === 0) this.#onChange();
   }
 
   #watch(): void {
@@ -374,7 +392,7 @@ export class ClaimedJobs<Tx> {
       const error = new EngineError('timed-out', `the job ran for longer than its runMaxMs of ${attempt.runMaxMs} ms`);
       attempt.tookMs = now - attempt.since;
       attempt.interrupt('timeout', error);
-      this.#end(attempt, attempt.failure(error));
+      this.#end(attempt, failureOf(attempt, error));
     }
     this.#startJobs();
   }
@@ -396,7 +414,7 @@ export class ClaimedJobs<Tx> {
     const { settings } = this.#config;
     const sentAt = this.#now;
     const intervalMs = settings.ttlMs / 3;
-    const all = [...this.#prefetched, ...this.#isolating, ...this.#running.keys(), ...this.ended.keys()];
+    const all = [...this.#prefetched, ...this.#isolating, ...this.#running.keys(), ...this.ended];
     const isDue = all.some(({ renewedAt }) => sentAt - renewedAt >= intervalMs);
     // Once any claim is due for renewal, those that will be due soon are renewed with it, to save requests.
     const due = all.filter((each) => each.hasReport || (isDue && sentAt - each.renewedAt >= intervalMs / 2));

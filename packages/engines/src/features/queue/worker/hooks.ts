@@ -62,7 +62,11 @@ export class Hooks<Tx> {
     const mayBeCompleted = outcome.kind === 'complete' || (attempt.mayBeCompleted && !isApplied);
     const reportsFailure =
       this.#config.context.hooks.hasOnFailed && (outcome.kind === 'fail' || FINAL_ERROR in outcome);
-    if (!((onCompleted && mayBeCompleted) || (onDeadLetter && outcome.kind === 'fail') || reportsFailure)) return;
+    if ((onCompleted && mayBeCompleted) || (onDeadLetter && outcome.kind === 'fail') || reportsFailure)
+      this.#start(attempt, outcome, isApplied);
+  }
+
+  #start(attempt: Attempt<Tx>, outcome: QueueOutcome, isApplied: boolean): void {
     this.running.add(attempt);
     void this.#call(attempt, outcome, isApplied)
       .catch((error: unknown) => {

@@ -11,19 +11,16 @@ import type { Attempt, WorkerConfig } from './attempt.ts';
 const SETTLEMENTS_MAX = 1000;
 const RESULTS_MAX_LENGTH = 4 * 2 ** 20;
 
-export type Ended<Tx> = readonly [Attempt<Tx>, QueueOutcome];
-
-/** Returns as many outcomes as fit into one request, with at most one for each job. */
-export function nextSettlements<Tx>(ended: Iterable<Ended<Tx>>): Ended<Tx>[] {
-  const byJob = new Map<string, Ended<Tx>>();
-  let length = 0;
-  for (const entry of ended) {
-    const [{ job }, outcome] = entry;
-    if (byJob.size === SETTLEMENTS_MAX || length > RESULTS_MAX_LENGTH || byJob.has(job.id)) break;
-    byJob.set(job.id, entry);
-    if (outcome.kind === 'complete') length += outcome.result?.length ?? 0;
+/** Returns the first attempts whose outcomes fit into one request, with at most one for each job. */
+export function nextSettlements<Tx>(ended: readonly Attempt<Tx>[]): Attempt<Tx>[] {
+  const ids = new Set<string>();
+  for (let length = 0; ids.size < Math.min(ended.length, SETTLEMENTS_MAX) && length <= RESULTS_MAX_LENGTH;) {
+    const { job, outcome } = ended[ids.size]!;
+    if (ids.has(job.id)) break;
+    ids.add(job.id);
+    if (outcome!.kind === 'complete') length += outcome!.result?.length ?? 0;
   }
-  return [...byJob.values()];
+  return ended.slice(0, ids.size);
 }
 
 /**
@@ -52,14 +49,15 @@ export function statusAfter<Tx>(attempt: Attempt<Tx>, outcome: QueueOutcome): St
 
 export function warnOfRejected<Tx>(
   { context, name }: WorkerConfig<Tx>,
-  ended: readonly Ended<Tx>[],
+  ended: readonly Attempt<Tx>[],
   rejected: readonly string[],
 ): void {
+  if (rejected.length === 0) return;
   const ids = new Set(rejected);
-  const [late] =
-    ended.find(
-      ([each, { kind, follows }]) => ids.has(each.job.id) && kind !== 'release' && !follows && !each.mayBeCompleted,
-    ) ?? [];
+  const late = ended.find(
+    ({ job, outcome, mayBeCompleted }) =>
+      ids.has(job.id) && outcome!.kind !== 'release' && !outcome!.follows && !mayBeCompleted,
+  );
   if (late === undefined) return;
   const message = `job ${late.id} of queue ${name} ended after its claim had expired, so it may run twice: raise ttlMs if handlers block the event loop`;
   context.warnings.emit('QUORATE_QUEUE', message, undefined, context.hooks.fieldsOf(late.describe()));

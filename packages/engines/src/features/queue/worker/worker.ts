@@ -27,7 +27,7 @@ import { Attempt, type WorkerConfig, type WorkerState } from './attempt.ts';
 import { ClaimedJobs } from './claimed-jobs.ts';
 import { Hooks } from './hooks.ts';
 import { JobStats } from './job-stats.ts';
-import { dropLargestResult, type Ended, nextSettlements, statusAfter, warnOfRejected } from './settlements.ts';
+import { dropLargestResult, nextSettlements, statusAfter, warnOfRejected } from './settlements.ts';
 import { type ReceivedClaim, WaitingClaim } from './waiting-claim.ts';
 
 /** A running worker, from {@link Queue.work}. */
@@ -214,13 +214,13 @@ export class Worker<Tx> implements QueueWorker {
     while (!closed.aborted && !this.#isFinished) {
       // Before settling finished jobs, wait up to `GATHER_MS` for the prefetched jobs to start. More jobs finish
       // meanwhile, so one request settles them all.
-      if (this.#jobs.ended.size > 0 && this.#jobs.hasPrefetched)
+      if (this.#jobs.ended.length > 0 && this.#jobs.hasPrefetched)
         await this.#pauseUntil(this.#now + GATHER_MS, () => !this.#jobs.hasPrefetched);
       // Send settlements before running maintenance. Otherwise, if the claim of a finished job has expired, maintenance
       // would count that as a crash.
-      if (this.#jobs.ended.size > 0 || this.#now >= this.#nextClaim) await this.#exchange();
+      if (this.#jobs.ended.length > 0 || this.#now >= this.#nextClaim) await this.#exchange();
       if (this.#now >= this.#nextMaintenance) await this.#maintain();
-      if (this.#jobs.ended.size > 0 || this.#isFinished) continue;
+      if (this.#jobs.ended.length > 0 || this.#isFinished) continue;
       this.#waitInServer();
       await this.#pauseUntil(Math.min(this.#nextMaintenance, this.#nextClaim));
     }
@@ -272,11 +272,11 @@ export class Worker<Tx> implements QueueWorker {
   async #exchange(): Promise<void> {
     const { context, name, store, settings } = this.#config;
     const ended = nextSettlements(this.#jobs.ended);
-    const settlements = ended.map(([attempt, outcome]) => attempt.settlement(outcome));
+    const settlements = ended.map((attempt) => attempt.settlement(attempt.outcome!));
     const isWaiting = this.#waiting.limit > 0;
     const room = isWaiting ? this.#jobs.freeSlots - this.#waiting.limit : this.#jobs.room;
     // If the settlements do not all fit into this request, it claims nothing, so that settlements cannot pile up.
-    const settlesAll = ended.length === this.#jobs.ended.size;
+    const settlesAll = ended.length === this.#jobs.ended.length;
     const claim = this.#waiting.takeUnconfirmed() ?? this.#claimRequest(settlesAll ? room : 0);
     let [sentAt, isRepeat] = [this.#now, false];
     const firstSentAt = sentAt;
@@ -311,7 +311,7 @@ export class Worker<Tx> implements QueueWorker {
     const { jobs, dueInMs = Number.POSITIVE_INFINITY } = response;
     if (jobs.length + ended.length > 0) this.#workedAt = this.#now;
     // A settlement other than `complete` can make jobs claimable. The claim in the same request may have missed them.
-    const mayHaveFreed = ended.some(([, { kind }]) => kind !== 'complete');
+    const mayHaveFreed = settlements.some(({ kind }) => kind !== 'complete');
     const isDrained = response.isDrained === true && this.#emptying === undefined;
     const hasNotLooked = claim === undefined && !isWaiting;
     const mayHaveMore = outdated.length > 0 || hasNotLooked || (!isDrained && (jobs.length > 0 || mayHaveFreed));
@@ -340,13 +340,15 @@ export class Worker<Tx> implements QueueWorker {
    *
    * @param rejected The ids of the jobs whose settlements the store has rejected. Undefined if the request has failed.
    */
-  #forget(ended: readonly Ended<Tx>[], rejected: readonly string[] | undefined, isRepeat: boolean): void {
+  #forget(ended: readonly Attempt<Tx>[], rejected: readonly string[] | undefined, isRepeat: boolean): void {
     const results = this.#config.context.state(Results);
     const [rejectedIds, now] = [new Set(rejected), this.#now];
-    for (const [attempt, outcome] of ended) {
+    this.#jobs.forget(ended.length);
+    for (let at = 0; at < ended.length; at++) {
+      const attempt = ended[at]!;
+      const outcome = attempt.outcome!;
       const isApplied = rejected !== undefined && !rejectedIds.has(attempt.job.id);
-      this.#jobs.forget(attempt);
-      results.notify(attempt.job.id, isApplied ? statusAfter(attempt, outcome) : undefined);
+      if (results.hasWaiters) results.notify(attempt.job.id, isApplied ? statusAfter(attempt, outcome) : undefined);
       if (rejected === undefined) continue;
       this.#shared.stats?.settled(attempt, outcome, isApplied ? 'applied' : isRepeat ? 'repeated' : 'rejected', now);
       this.#hooks.settled(attempt, outcome, isApplied);
