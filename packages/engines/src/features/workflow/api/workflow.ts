@@ -20,7 +20,7 @@ import { SignalSender } from '../control/signal-sender.ts';
 import type { WorkflowTriggerAction } from '../control/triggers/run-actions.ts';
 import { RunTrigger } from '../control/triggers/trigger.ts';
 import type { CheckedSchemas } from '../definition/contract.ts';
-import type { RunLimits } from '../definition/options.ts';
+import type { RunLimits } from '../definition/limits.ts';
 import {
   type Definition,
   definitionOf,

@@ -2,7 +2,6 @@
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { groupsOf } from '../queries/queries.ts';
-import { listStartsOf } from '../storage/format/generations.ts';
 import { isFinished, stateOf } from '../storage/format/outcome.ts';
 import { QUEUE_PREFIX, runIdOf } from '../storage/format/run.ts';
 import { parentTerm } from '../storage/format/terms.ts';
@@ -21,18 +20,14 @@ function checkFinished({ workflow }: RunStore, job: StoredQueueJob): void {
 
 /** Returns the workflows in which a run may have children. */
 async function childWorkflows(store: RunStore, job: StoredQueueJob): Promise<Set<string>> {
+  const run = store.view(job);
   // The run has restarted, which dropped the journal entries that name its earlier children. Those children could
   // belong to any workflow, so return all workflows.
-  if (listStartsOf(job).journal > 0) {
+  if (run.hasDroppedJournal) {
     const queues = (await store.call(() => store.port.names())).filter((name) => name.startsWith(QUEUE_PREFIX));
     return new Set(queues.map((name) => name.slice(QUEUE_PREFIX.length)));
   }
-  const workflows = new Set<string>();
-  for await (const item of store.items(job.id, 'journal')) {
-    if (item.kind === 'starting') workflows.add(item.child.workflow);
-    else if (item.kind === 'waiting' && item.workflow !== undefined) workflows.add(item.workflow);
-  }
-  return workflows;
+  return run.childWorkflows();
 }
 
 async function deleteBelongings(store: RunStore, job: StoredQueueJob): Promise<void> {

@@ -1,10 +1,11 @@
 /** Keeps a redrive from overwriting the work of a later run with the same ordered key. */
+
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { EngineError, shown } from '../../../runtime/errors/engine-error.ts';
 import { type RunQuery, timeDigits } from '../queries/filter.ts';
 import { jobsOf } from '../queries/queries.ts';
 import { stateOf } from '../storage/format/outcome.ts';
-import { fieldsIn, runIdOf } from '../storage/format/run.ts';
+import { payloadOf, runIdOf } from '../storage/format/run.ts';
 import { keyTerm } from '../storage/format/terms.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import type { Proposal } from './redrive-plan.ts';
@@ -25,7 +26,7 @@ export async function withLaterRun(store: RunStore, proposal: Proposal, isAccept
 
 /** Returns a later run with the job's ordered key that has completed, or that would end before the redriven run. */
 async function laterRunOf(store: RunStore, job: StoredQueueJob): Promise<StoredQueueJob | undefined> {
-  const { isOrdered, parent, origin } = fieldsIn(job.data);
+  const { isOrdered, parent, origin } = payloadOf(job);
   // No run can have overtaken a stuck run that holds its key.
   if (isOrdered !== true || parent !== undefined || job.holdsKey === true) return undefined;
   // A run that `startWith` has begun reuses the job of an earlier run, and with it that run's position.

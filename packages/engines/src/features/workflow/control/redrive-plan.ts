@@ -20,11 +20,10 @@ import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
 import type { WorkflowRedriveOptions } from '../definition/options.ts';
 import type { WorkflowRunState } from '../definition/run-state.ts';
 import type { WorkflowStepInfo } from '../queries/run-info.ts';
-import { listStartsOf, nextEpochOf } from '../storage/format/generations.ts';
+import { nextEpochOf } from '../storage/format/generations.ts';
 import {
   type ChildRun,
   type Entry,
-  isNote,
   jobIdOf,
   keyOf,
   payloadOf,
@@ -82,14 +81,6 @@ const DOUBTS: Partial<Record<PlannedCall['reason'], string>> = {
   'before-cleanup': 'may have been undone by that',
   'after-failure': 'came after the failure, and must not be kept if a catch or finally block made the call',
 };
-
-/** Reads the journal without its values. */
-export async function outlineOf(store: RunStore, job: StoredQueueJob): Promise<Entry[]> {
-  const entries: Entry[] = [];
-  for await (const item of store.items(job.id, 'journal', listStartsOf(job).journal))
-    if (!isNote(item)) entries.push('value' in item ? { ...item, value: undefined } : item);
-  return entries;
-}
 
 /**
  * Plans the redrive that is requested in `data.redrive`, part of the run's payload. Returns the `redriven` entry to
@@ -196,7 +187,7 @@ async function addRun(
       const jobs = await store.jobs(some.map(({ id }) => jobIdOf(name, id)));
       const read = async ({ id, isOpen }: (typeof some)[number]) => {
         const child = jobs.get(jobIdOf(name, id));
-        return { child, outline: child?.state === 'cancelled' && !isOpen ? await outlineOf(store, child) : [] };
+        return { child, outline: child?.state === 'cancelled' && !isOpen ? await store.view(child).outline() : [] };
       };
       for (const [index, { child, outline }] of (await Promise.all(some.map(read))).entries()) {
         const { id, call } = some[index]!;

@@ -9,15 +9,14 @@ import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import { checkName } from '../../../runtime/validation/arguments.ts';
 import type { WorkflowRedriveOptions } from '../definition/options.ts';
-import { listStartsOf, nextEpochOf } from '../storage/format/generations.ts';
+import { nextEpochOf } from '../storage/format/generations.ts';
 import { isFinished, JOB_STATES, stateOf } from '../storage/format/outcome.ts';
-import type { Redrive } from '../storage/format/run.ts';
-import { payloadOf } from '../storage/format/run.ts';
+import { payloadOf, type Redrive } from '../storage/format/run.ts';
 import { unmarkRun } from '../storage/held-runs.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import { deadlineOf } from './deadline.ts';
 import { withLaterRun } from './redrive-order.ts';
-import { outlineOf, type Proposal, proposeRedrive, proposeResumption } from './redrive-plan.ts';
+import { type Proposal, proposeRedrive, proposeResumption } from './redrive-plan.ts';
 
 export function checkRedrive({ fromStep, state, afterUndone, calls, outOfOrder }: WorkflowRedriveOptions): void {
   if (fromStep !== undefined) checkName(fromStep, 'fromStep');
@@ -42,10 +41,10 @@ export async function proposalFor(
   if (job === undefined || !(isFinished(job) || state === 'stuck') || state !== (options.state ?? state))
     return undefined;
   if (options.fromStep === undefined && state !== 'failed' && state !== 'stuck') return undefined;
-  const entries = await outlineOf(store, job);
+  const run = store.view(job);
+  const entries = await run.outline();
   const hasFailure = entries.at(-1)?.kind === 'paused' || options.calls === 'failed';
-  const isRedriven =
-    options.fromStep !== undefined || state === 'failed' || (hasFailure && !(await isCancelled(store, job)));
+  const isRedriven = options.fromStep !== undefined || state === 'failed' || (hasFailure && !(await run.isCancelled()));
   const proposal = isRedriven ? await proposeRedrive(store, job, entries, options) : proposeResumption(job);
   return withLaterRun(store, proposal, options.outOfOrder === true);
 }
@@ -79,16 +78,8 @@ export function redriveChild(
   epoch?: number,
 ): Promise<boolean> {
   const { parent, input, $input } = payloadOf({ data: wanted });
-  const hasRestarted = listStartsOf(job).journal > 0;
+  const hasRestarted = store.view(job).hasDroppedJournal;
   return reopen(store, job, { afterUndone, calls, epoch }, hasRestarted ? { parent } : { parent, input, $input });
-}
-
-/** Whether the run's inbox has a cancellation or termination that came after its latest redrive. */
-export async function isCancelled(store: RunStore, job: Pick<StoredQueueJob, 'id' | 'data'>): Promise<boolean> {
-  let obsolete = payloadOf(job).redrive?.messages ?? 0;
-  for await (const { kind } of store.items(job.id, 'inbox', listStartsOf(job).inbox))
-    if (obsolete-- <= 0 && (kind === 'cancel' || kind === 'terminate')) return true;
-  return false;
 }
 
 async function reopen(
@@ -98,9 +89,9 @@ async function reopen(
   changes: object = {},
 ): Promise<boolean> {
   const { serverClock } = store.context;
-  const before = payloadOf(job);
-  let messages = 0;
-  for await (const _ of store.items(job.id, 'inbox', listStartsOf(job).inbox)) messages++;
+  const run = store.view(job);
+  const before = run.data;
+  const messages = await run.countMessages();
   await serverClock.refresh();
   const redrive: Redrive = { ...terms, epoch: terms.epoch ?? nextEpochOf(before), messages };
   const deadline = deadlineOf(serverClock.now(), { deadlineMs: before.deadline?.ms });

@@ -10,7 +10,7 @@ import type { Sweeper } from '../../queue/options.ts';
 import { queryOf } from '../queries/filter.ts';
 import { withValues } from '../queries/large-jobs.ts';
 import { groupsOf } from '../queries/queries.ts';
-import { fieldsIn, jobIdOf, payloadOf } from '../storage/format/run.ts';
+import { jobIdOf, payloadOf } from '../storage/format/run.ts';
 import { PARENT_PREFIX } from '../storage/format/terms.ts';
 import { markRun, unmarkRun } from '../storage/held-runs.ts';
 import { type RunStore, RunStores } from '../storage/run-store.ts';
@@ -78,7 +78,7 @@ export class RunSweeper implements Sweeper {
         const needed = await neededChildren(store, old);
         let expired = old.filter((job) => !needed.has(job));
         const expire = async (job: StoredQueueJob) =>
-          (await markRun(store, job.id, fieldsIn(job.data), 'expired')) ? job : undefined;
+          (await markRun(store, job.id, payloadOf(job), 'expired')) ? job : undefined;
         if (state === 'failed') expired = await readEach(expired, expire);
         const ids = expired.map(({ id }) => id);
         const jobState = state === 'completed' ? state : 'cancelled';

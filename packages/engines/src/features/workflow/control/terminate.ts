@@ -1,15 +1,11 @@
 /** Terminates a run and its descendants, without needing a worker. An interrupted termination is safe to repeat. */
 
-import { workflowCallKey, workflowTraitsOf } from '@quorate/patterns/workflow';
-import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { NO_CALLER } from '../../../runtime/handlers/caller.ts';
-import { EventMarks } from '../storage/events/marks.ts';
 import { unregister } from '../storage/events/registry.ts';
-import { listStartsOf } from '../storage/format/generations.ts';
 import { isFinished, stateOf } from '../storage/format/outcome.ts';
-import { type ChildRun, childKey, isNote, jobIdOf, keyOf, payloadOf, runJob } from '../storage/format/run.ts';
-import { UnreadSignals } from '../storage/format/unread-signals.ts';
+import { jobIdOf, runJob } from '../storage/format/run.ts';
 import { type RunStore, RunStores } from '../storage/run-store.ts';
+import type { OpenChild } from '../storage/run-view.ts';
 
 const TERMINATIONS_AT_ONCE = 50;
 /**
@@ -46,47 +42,13 @@ export async function terminate(store: RunStore, id: string): Promise<boolean> {
   if (job === undefined || !(stateOf(job) === 'terminated' || job.state === 'running')) return false;
   const ended = { ...job, state: 'cancelled' } as const;
   await Promise.all([store.send(() => store.tellParent(ended)), store.timers.remove(job)]);
-  const unread = new UnreadSignals();
-  const events = new EventMarks(payloadOf(job));
-  const children = await readJournal(store, job, unread, events);
-  for (const wait of events.open) await unregister(store, jobId, wait);
+  const run = store.view(job);
+  const { children, waits, unread } = await run.openWork();
+  for (const wait of waits) await unregister(store, jobId, wait);
   for (let start = 0; start < children.length; start += TERMINATIONS_AT_ONCE)
     await Promise.all(children.slice(start, start + TERMINATIONS_AT_ONCE).map((child) => terminateChild(store, child)));
-  if (isChanged) await store.reportUnread(job, unread);
+  if (isChanged) await run.reportUnread(unread);
   return isChanged;
-}
-
-interface OpenChild extends ChildRun {
-  /** True if the parent's journal has only the `starting` note for this child. The child's job may not exist yet. */
-  readonly isStarting: boolean;
-}
-
-/**
- * Reads the journal into `unread` and `events`, and returns the children that have not reported an outcome. It keeps no
- * step results in memory.
- */
-async function readJournal(
-  store: RunStore,
-  job: StoredQueueJob,
-  unread: UnreadSignals,
-  events: EventMarks,
-): Promise<OpenChild[]> {
-  const open = new Map<string, OpenChild>();
-  const byCall = new Map<string, string>();
-  const { id } = payloadOf(job);
-  for await (const item of store.items(job.id, 'journal', listStartsOf(job).journal)) {
-    if (item.kind === 'starting') open.set(childKey(item.child), { ...item.child, isStarting: true });
-    events.addItem(item);
-    if (isNote(item)) continue;
-    unread.addEntry(item);
-    if (!('call' in item) || workflowTraitsOf(item.call).work !== 'child') continue;
-    if (item.kind === 'waiting') {
-      const child = { workflow: item.workflow!, id: keyOf(store.workflow, id, item.call, item.epoch) };
-      byCall.set(workflowCallKey(item.call), childKey(child));
-      open.set(childKey(child), { ...child, isStarting: false });
-    } else if (item.kind === 'done' || item.kind === 'failed') open.delete(byCall.get(workflowCallKey(item.call))!);
-  }
-  return [...open.values()];
 }
 
 async function terminateChild(

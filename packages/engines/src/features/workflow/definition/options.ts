@@ -18,6 +18,7 @@ import type { QueueSchema } from '../../queue-jobs/schema.ts';
 import { checkLimit } from '../../rate-limit/rate-limiter.ts';
 import { checkSize } from '../../semaphore/semaphore.ts';
 import { type CheckedSchemas, checkSchemas, checkWorkflowName, type WorkflowSchemas } from './contract.ts';
+import { DEFAULT_LIMITS } from './limits.ts';
 import type { WorkflowRunState } from './run-state.ts';
 import type { WorkflowSignals } from './schemas.ts';
 import type { WorkflowAttemptOptions, WorkflowFunction, WorkflowLimitOptions } from './scope.ts';
@@ -160,14 +161,6 @@ export const SIGNAL_OPTIONS: Names<Omit<WorkflowSignalOptions, 'tx'>> = {
 };
 
 export const ATTEMPT_OPTIONS: Names<WorkflowAttemptOptions> = { attemptsMax: true, retryDelayMs: true, runMaxMs: true };
-
-export interface RunLimits {
-  readonly entriesMax: number;
-  readonly sizeMaxBytes: number;
-}
-
-/** A run with these limits is stored without any, so a change here would also change the limits of stored runs. */
-export const DEFAULT_LIMITS: RunLimits = { entriesMax: 25_000, sizeMaxBytes: 32 * 2 ** 20 };
 
 const OUTPUT_MAX_BYTES = 16 * 2 ** 20;
 

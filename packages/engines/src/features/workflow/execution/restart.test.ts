@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { DEFAULT_LIMITS } from '../definition/options.ts';
+import { DEFAULT_LIMITS } from '../definition/limits.ts';
 import type { WorkflowScope } from '../definition/scope.ts';
 import { jobIdOf, queueOf } from '../storage/format/run.ts';
 import { InboxWriter } from '../storage/inbox-writer.ts';

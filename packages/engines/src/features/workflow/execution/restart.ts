@@ -1,22 +1,25 @@
+/**
+ * Ends a generation of a run. The worker settles the run's job with a `release`, which atomically replaces the payload
+ * and deletes the generation's journal and inbox records. Every earlier write is safe to repeat after a crash.
+ */
 import type { QueueOutcome } from '../../../ports/queue-store.ts';
 import { randomId } from '../../../runtime/random-id.ts';
 import { Operation } from '../../../runtime/tracing/operation.ts';
 import { checkSize } from '../../../runtime/values/size.ts';
 import { VALUE_MAX_BYTES as JOB_MAX_BYTES } from '../../queue-jobs/new-jobs.ts';
 import { carriedDigests, nextEpochOf, remembered } from '../storage/format/generations.ts';
-import { itemsIn } from '../storage/format/records.ts';
-import type { RunPayload } from '../storage/format/run.ts';
 import {
   type Cancellation,
-  type Message,
   messageKey,
   type Restart,
   type RunData,
+  type RunPayload,
   type Signal,
   storedLimits,
 } from '../storage/format/run.ts';
 import { FORMAT } from '../storage/format/versions.ts';
 import { copyFor, countRelays, hasReceivedStart, type Succession } from '../storage/next-run.ts';
+import { RunView } from '../storage/run-view.ts';
 import type { FunctionHost } from './function/function-host.ts';
 import { type ClaimedRun, claimLost, type Journal } from './journal/journal.ts';
 
@@ -113,13 +116,7 @@ export async function signalsAt(
   positions: ReadonlySet<number>,
 ): Promise<Signal[]> {
   if (positions.size === 0) return [];
-  const found = new Map<number, Message>();
-  await journal.persist(async () => {
-    let position = 0;
-    for await (const record of store.records(jobId, 'inbox', data.restart?.inbox))
-      for (const message of itemsIn<Message>(store.context.values, record, 'decode'))
-        if (positions.has(position++)) found.set(position - 1, message);
-  });
+  const found = await journal.persist(() => new RunView(store, jobId, data).messagesAt(positions));
   return [...positions].map((position) => {
     const message = found.get(position);
     // If this is not the signal that was read at this position before, a failover has changed the inbox.

@@ -5,11 +5,12 @@
  * Retention creates the same record before it deletes a failed run. The first to create it wins, so no signal is stored
  * in a run that is being deleted.
  */
+
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { fingerprintOf } from '../../../runtime/fingerprint.ts';
 import { generationOf, nextEpochOf } from './format/generations.ts';
 import { stateOf } from './format/outcome.ts';
-import { fieldsIn, type RunData } from './format/run.ts';
+import { payloadOf, type RunData } from './format/run.ts';
 import type { RunStore } from './run-store.ts';
 
 type Mark = 'held' | 'expired';
@@ -35,14 +36,14 @@ export async function markRun(store: RunStore, jobId: string, run: Run, mark: Ma
 
 export async function isMarked(store: RunStore, job: StoredQueueJob): Promise<boolean> {
   const { records } = store.context.backend;
-  return (await store.request(() => records.get(keyOf(store, job.id, fieldsIn(job.data))))) !== undefined;
+  return (await store.request(() => records.get(keyOf(store, job.id, payloadOf(job))))) !== undefined;
 }
 
 /** Removes the mark of a run that was redriven, replaced or deleted. `job` is the run from before that change. */
 export async function unmarkRun(store: RunStore, job: StoredQueueJob): Promise<void> {
   if (stateOf(job) !== 'failed') return;
   const { records } = store.context.backend;
-  const key = keyOf(store, job.id, fieldsIn(job.data));
+  const key = keyOf(store, job.id, payloadOf(job));
   const record = await store.request(() => records.get(key));
   if (record !== undefined) await store.request(() => records.put(key, undefined, record.revision));
 }
@@ -53,6 +54,6 @@ export async function heldRuns(store: RunStore, limit: number): Promise<StoredQu
   const listed = await store.request(() => store.context.backend.records.list(prefix, { from: prefix, limit }));
   const keys = new Set(listed.slice(0, limit).map(({ key }) => key));
   const jobs = await store.jobs([...new Set(keys.values().map((key) => key.split('/')[2]!))]);
-  const isHeld = (job: StoredQueueJob): boolean => keys.has(keyOf(store, job.id, fieldsIn(job.data)));
+  const isHeld = (job: StoredQueueJob): boolean => keys.has(keyOf(store, job.id, payloadOf(job)));
   return [...jobs.values()].filter((job) => stateOf(job) === 'failed' && isHeld(job));
 }

@@ -9,7 +9,7 @@ import { type EngineEnv, sleep } from '../../../runtime/async/time.ts';
 import { isTransient } from '../../../runtime/errors/classify.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { byteLength } from '../../../runtime/values/size.ts';
-import type { RunLimits } from '../definition/options.ts';
+import type { RunLimits } from '../definition/limits.ts';
 import { BATCH, RECORD_LENGTH } from './format/records.ts';
 
 export type PostResult = Exclude<InboxResult, 'locked' | 'behind'>;

@@ -18,24 +18,19 @@ import { asUnknown, EngineError } from '../../../runtime/errors/engine-error.ts'
 import type { WhenUsedOptions } from '../../../runtime/identity.ts';
 import { REQUEST_TIMEOUT_MS } from '../../../runtime/intercept.ts';
 import { randomId } from '../../../runtime/random-id.ts';
-import type { Reading } from '../../../runtime/values/values.ts';
 import { Announcements } from '../../queue/announcements.ts';
 import { isSeen, type Seen } from '../../queue/management/seen-jobs.ts';
 import { Queue } from '../../queue/queue.ts';
-import { DEFAULT_LIMITS, type RunLimits } from '../definition/options.ts';
+import { DEFAULT_LIMITS, type RunLimits } from '../definition/limits.ts';
 import { DeadlineTimers } from './deadline-jobs.ts';
 import { FirstSignals } from './first-signals.ts';
-import { isObsolete, listStartsOf } from './format/generations.ts';
 import { failureOf, failureText, outcomeOf } from './format/outcome.ts';
 import { itemsIn, itemText } from './format/records.ts';
 import {
   type Cancellation,
-  type Entry,
   fieldsIn,
-  isNote,
   jobIdOf,
   type Message,
-  type Note,
   payloadOf,
   queueOf,
   resultMessage,
@@ -43,12 +38,12 @@ import {
   signalQueueOf,
   startedAtMsOf,
 } from './format/run.ts';
-import { UnreadSignals } from './format/unread-signals.ts';
 import { type Behind, InboxWriter, type InboxWriterOptions, type Post, type PostResult } from './inbox-writer.ts';
 import { Receipts } from './receipts.ts';
 import { Replies, type Reply } from './replies.ts';
 import { JOBS_PER_READ, type Records, RunBatches } from './run-batches.ts';
 import { RunStarts } from './run-starts.ts';
+import { type ItemOf, RunView } from './run-view.ts';
 
 const SEND_ATTEMPTS = 3;
 const STORES_MAX = 1000;
@@ -67,11 +62,6 @@ export interface RelayedSignal extends WhenUsedOptions {
   readonly id: string;
   readonly message: Signal;
   readonly ifRunning?: boolean | undefined;
-}
-
-interface ItemOf {
-  readonly journal: Entry | Note;
-  readonly inbox: Message;
 }
 
 export class RunStore {
@@ -131,6 +121,11 @@ export class RunStore {
     return this.port.completeWithin !== undefined;
   }
 
+  /** Returns a view of the run that `job` stores. It sends no request until one of its methods is called. */
+  view(job: Pick<StoredQueueJob, 'id' | 'data'>): RunView {
+    return new RunView(this, job.id, payloadOf(job));
+  }
+
   isSeen(job: StoredQueueJob): boolean {
     if (this.seen === undefined) return true;
     return isSeen({ ...job, addedAtMs: startedAtMsOf(job, payloadOf(job)) }, this.seen);
@@ -180,26 +175,6 @@ export class RunStore {
   }
 
   /**
-   * Reads the entries of a journal, without its notes, or the messages of an inbox. It stops early once it has read
-   * more than `lengthMax` characters, and `isComplete` is then false.
-   */
-  async readAll<T extends Entry | Message>(
-    job: StoredQueueJob,
-    list: keyof ItemOf,
-    lengthMax: number,
-    reading: Reading = 'inspect',
-  ): Promise<{ items: T[]; isComplete: boolean }> {
-    const items: T[] = [];
-    let length = 0;
-    for await (const record of this.records(job.id, list, listStartsOf(job)[list])) {
-      if (length > lengthMax) return { items, isComplete: false };
-      for (const item of itemsIn<T | Note>(this.context.values, record, reading)) if (!isNote(item)) items.push(item);
-      length += record.length;
-    }
-    return { items, isComplete: true };
-  }
-
-  /**
    * Sends a message without counting it towards the run's limits on signals. Returns false if the run does not exist or
    * has finished.
    */
@@ -223,7 +198,7 @@ export class RunStore {
     const job = hasEnded || posted === 'ended' ? await this.job(id) : undefined;
     if (job?.state !== 'cancelled' || job.startedAtMs !== undefined || job.result === undefined) return posted;
     await Promise.all([this.tellParent(job), this.timers.remove(job)]);
-    await this.reportUnread(job, new UnreadSignals());
+    await this.view(job).reportUnread();
     return 'stored';
   }
 
@@ -249,25 +224,12 @@ export class RunStore {
    */
   async tellParent(job: StoredQueueJob): Promise<void> {
     const { values, serverClock } = this.context;
-    const { id, parent } = fieldsIn(job.data);
+    const { id, parent } = payloadOf(job);
     if (parent === undefined) return;
-    const message = resultMessage(parent, outcomeOf(values, this.workflow, id!, job)!, Math.round(serverClock.now()));
+    const message = resultMessage(parent, outcomeOf(values, this.workflow, id, job)!, Math.round(serverClock.now()));
     const { proof } = failureOf(job);
     const parents = this.context.state(RunStores).of(parent.workflow);
     await parents.post(jobIdOf(parent.workflow, parent.id), { ...message, proof });
-  }
-
-  /**
-   * Warns of the unreceived signals of a run that was terminated, or cancelled before any worker claimed it.
-   *
-   * @param unread A tracker to which the caller has added all entries of the run's journal.
-   */
-  async reportUnread(job: StoredQueueJob, unread: UnreadSignals): Promise<void> {
-    const data = fieldsIn(job.data);
-    let position = 0;
-    for await (const message of this.items(job.id, 'inbox', data.restart?.inbox))
-      unread.addMessage(message, isObsolete(data, message, position++));
-    unread.report(this.context, this.workflow, data.id ?? job.id);
   }
 
   /**

@@ -6,7 +6,7 @@
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { WhenUsedOptions } from '../../../runtime/identity.ts';
-import type { RunLimits } from '../definition/options.ts';
+import type { RunLimits } from '../definition/limits.ts';
 import { checkRepeatedSignal } from './first-signals.ts';
 import { isKeyed, withFingerprint } from './format/generations.ts';
 import { isFinished, stateOf } from './format/outcome.ts';

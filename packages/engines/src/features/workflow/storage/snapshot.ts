@@ -34,9 +34,10 @@ export async function snapshotOf(store: RunStore, first: StoredQueueJob, options
   const { lengthMax, reading, hasInbox } = options;
   let job = first;
   for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+    const run = store.view(job);
     const [journal, inbox] = await Promise.all([
-      store.readAll<Entry>(job, 'journal', lengthMax, reading),
-      hasInbox ? store.readAll<Message>(job, 'inbox', lengthMax, reading) : { items: [], isComplete: true },
+      run.readAll('journal', lengthMax, reading),
+      hasInbox ? run.readAll('inbox', lengthMax, reading) : { items: [], isComplete: true },
     ]);
     const after = (job.finishedAtMs === undefined && (await store.job(job.id))) || job;
     if (listStartsOf(after).journal === listStartsOf(job).journal)

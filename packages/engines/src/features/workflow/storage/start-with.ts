@@ -3,29 +3,20 @@
  * with other senders or with the end of the run. So each pass of the loop reads the run's job again.
  */
 
-import { continuedJournal } from '@quorate/patterns/workflow';
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { CALLER } from '../../../runtime/handlers/caller.ts';
 import { randomId } from '../../../runtime/random-id.ts';
-import type { RunLimits } from '../definition/options.ts';
-import { EventMarks } from './events/marks.ts';
-import { carriedDigests, isKeyed, isObsolete, listStartsOf, wasReceived } from './format/generations.ts';
+import type { RunLimits } from '../definition/limits.ts';
+import { carriedDigests, isKeyed, wasReceived } from './format/generations.ts';
 import { isFinished, stateOf } from './format/outcome.ts';
-import { itemsIn } from './format/records.ts';
 import {
   ANY_VERSION,
-  type Entry,
-  fieldsIn,
-  isNote,
   jobIdOf,
-  type Message,
   messageKey,
-  type Note,
   type Origin,
   payloadOf,
   REQUESTED_AT,
-  type RunData,
   runJob,
   type Signal,
   STORE_LIMITS,
@@ -93,11 +84,10 @@ async function waitBehind(
   sending: StartingSignal,
 ): Promise<'stored' | 'full' | 'expired' | 'changed'> {
   const { signal, limits } = sending;
-  const data = payloadOf(job);
+  const run = store.view(job);
   const isRepeat = isKeyed(signal) && (await store.firstSignals.find(job.id, signal)) !== undefined;
-  if (isRepeat && !(await readSignals(store, job, data)).unread.some(({ start }) => start !== undefined))
-    return 'stored';
-  if (!(await markRun(store, job.id, data, 'held'))) return 'expired';
+  if (isRepeat && !(await run.finalSignals()).unread.some(({ start }) => start !== undefined)) return 'stored';
+  if (!(await markRun(store, job.id, run.data, 'held'))) return 'expired';
   const posted = isRepeat || (await store.signal(job.id, { ...signal, isLate: true }, limits, { isLate: true }));
   if (posted === 'full') return posted;
   const now = await sending.job();
@@ -117,7 +107,7 @@ export async function giveUpFailedRun(store: RunStore, jobId: string, origin?: O
   if (job === undefined || stateOf(job) !== 'failed' || !store.isSeen(job) || !(await isMarked(store, job)))
     return false;
   return (
-    fieldsIn(job.data).parent === undefined && replace(store, job, undefined, () => ({ version: ANY_VERSION }), origin)
+    payloadOf(job).parent === undefined && replace(store, job, undefined, () => ({ version: ANY_VERSION }), origin)
   );
 }
 
@@ -151,8 +141,9 @@ async function replace(
   code: StartingSignal['code'],
   origin?: Origin,
 ): Promise<boolean> {
-  const data = payloadOf(job);
-  const { journal, inbox, received, unread, events } = await readSignals(store, job, data);
+  const run = store.view(job);
+  const { data } = run;
+  const { journal, inbox, received, unread, events } = await run.finalSignals();
   if ((await store.payload(job.id)) !== job.data) return false;
   const known = [...received, ...unread];
   const isNew =
@@ -193,37 +184,4 @@ async function replace(
   store.starts.count([job], false);
   await unmarkRun(store, job);
   return true;
-}
-
-/** Returns the signals and events of a finished run, and the lengths of its lists. */
-async function readSignals(store: RunStore, job: StoredQueueJob, data: RunData) {
-  const { values } = store.context;
-  let { journal, inbox } = listStartsOf(job);
-  const entries: Entry[] = [];
-  for await (const record of store.records(job.id, 'journal', journal)) {
-    journal++;
-    // Results may be large, and are not needed.
-    for (const item of JSON.parse(record) as (Entry | Note)[])
-      if (!isNote(item)) entries.push(Object.assign(item, { value: undefined, $value: undefined }));
-  }
-  const continued = continuedJournal(entries);
-  const current = [...continued.spent, ...continued.entries];
-  const taken = new Set(current.map((entry) => ('call' in entry ? entry.message : undefined)));
-  const events = new EventMarks(data);
-  for (const entry of current) events.addEntry(entry);
-  const [received, unread, keys]: [Signal[], Signal[], Set<string>] = [[], [], new Set()];
-  let position = -1;
-  for await (const record of store.records(job.id, 'inbox', inbox)) {
-    inbox++;
-    for (const message of itemsIn<Message>(values, record, 'decode')) {
-      if (isObsolete(data, message, ++position) || message.kind !== 'signal') continue;
-      if (keys.size === keys.add(messageKey(message)).size) continue;
-      if (taken.has(position)) received.push({ ...message, value: undefined });
-      else unread.push(message);
-    }
-  }
-  // Signals copied from the previous generation are the oldest, so they go first, even if newer signals precede them in
-  // the inbox.
-  unread.sort((a, b) => Number(a.carriedBy === undefined) - Number(b.carriedBy === undefined));
-  return { journal, inbox, received, unread, events };
 }

@@ -3,6 +3,7 @@
  * action is idempotent. A repeated start is recognised by the event that its run has stored, and a repeated signal or
  * cancellation by an id derived from its event.
  */
+
 import type { NewQueueJob } from '../../../../ports/queue-store.ts';
 import { EngineError, invalid, shown } from '../../../../runtime/errors/engine-error.ts';
 import { comparesContent } from '../../../../runtime/identity.ts';
@@ -15,9 +16,18 @@ import type { WorkflowSignalInput, WorkflowSignals } from '../../definition/sche
 import { committedRun } from '../../storage/committed-starts.ts';
 import { isAfterOrigin } from '../../storage/events/origin.ts';
 import { isFinished, stateOf } from '../../storage/format/outcome.ts';
-import { cancelMessage, fieldsIn, jobIdOf, type Origin, type Signal } from '../../storage/format/run.ts';
+import {
+  cancelMessage,
+  fieldsIn,
+  jobIdOf,
+  type Origin,
+  payloadOf,
+  type RunPayload,
+  type Signal,
+} from '../../storage/format/run.ts';
 import type { Start } from '../../storage/run-starts.ts';
 import type { RunStore } from '../../storage/run-store.ts';
+import { RunView } from '../../storage/run-view.ts';
 import { giveUpFailedRun } from '../../storage/start-with.ts';
 import type { SignalSender } from '../signal-sender.ts';
 
@@ -72,7 +82,6 @@ type SignalEffect = Common & { readonly kind: 'signal'; readonly signal: Signal;
 export type MessageEffect = SignalEffect | (Common & { readonly kind: 'cancel' });
 export type RunEffect = StartEffect | MessageEffect;
 
-type Run = ReturnType<typeof fieldsIn>;
 type History = Partial<Pick<ActionTry<unknown>, 'isEarly' | 'isRedriven'>>;
 
 const originOf = ({ stream, group, position, time, index }: ActionEvent): Origin => ({
@@ -138,16 +147,16 @@ export class RunActions {
   }
 
   /** Returns the payload of the run that a signal or cancellation names, or undefined if there is none. */
-  async runOf({ jobId }: MessageEffect): Promise<Run | undefined> {
+  async runOf({ jobId }: MessageEffect): Promise<RunPayload | undefined> {
     const store = this.#store;
     let payload = await store.payload(jobId);
     if (payload === undefined && store.port.hasIntake)
       payload = (await committedRun(store, jobId, this.#runs.schema))?.data;
-    return payload === undefined ? undefined : fieldsIn(payload);
+    return payload === undefined ? undefined : payloadOf({ data: payload });
   }
 
   /** Applies a signal or a cancellation, and throws if it is refused. `run` is a result of `runOf`. */
-  async send(effect: MessageEffect, run: Run | undefined, history: History = {}): Promise<void> {
+  async send(effect: MessageEffect, run: RunPayload | undefined, history: History = {}): Promise<void> {
     const { event } = effect.cause;
     // A run that the application has started late still gets a signal, as it would from a direct call.
     const needsOrder = effect.kind === 'cancel' || history.isEarly === true || run?.origin?.event !== undefined;
@@ -164,7 +173,7 @@ export class RunActions {
     throw new EngineError('refused', `run ${id} of workflow ${this.#store.workflow} ${why}`, { reason: 'not-found' });
   }
 
-  async #isAfterStart(jobId: string, { origin }: Run, event: ActionEvent): Promise<boolean> {
+  async #isAfterStart(jobId: string, { origin }: RunPayload, event: ActionEvent): Promise<boolean> {
     const store = this.#store;
     const timeMs = event.time.getTime();
     if (isEventOf(origin, event)) return origin!.action?.group !== event.group || origin!.action.index < event.index;
@@ -173,13 +182,11 @@ export class RunActions {
     return job !== undefined && job.addedAtMs <= timeMs;
   }
 
-  async #cancel({ id, jobId, cause }: MessageEffect, { redrive, restart }: Run): Promise<void> {
+  async #cancel({ id, jobId, cause }: MessageEffect, run: RunPayload): Promise<void> {
     const store = this.#store;
     const { serverClock } = store.context;
     const actionId = cause.id();
-    if (redrive !== undefined)
-      for await (const message of store.items(jobId, 'inbox', restart?.inbox))
-        if (message.kind === 'cancel' && message.actionId === actionId) return;
+    if (run.redrive !== undefined && (await new RunView(store, jobId, run).hasCancellationBy(actionId))) return;
     await serverClock.refresh();
     const message = { ...cancelMessage(store.workflow, id, Math.round(serverClock.now())), actionId };
     // An earlier delivery of this event may have cancelled the run, and failed before notifying the run's parent.

@@ -10,12 +10,13 @@
 import type { NewQueueJob, QueueOutcome, StoredQueueJob } from '../../../../ports/queue-store.ts';
 import type { EngineError } from '../../../../runtime/errors/engine-error.ts';
 import { clampDuration } from '../../../../runtime/validation/arguments.ts';
-import { isCancelled, redriveChild } from '../../control/redrive.ts';
+import { redriveChild } from '../../control/redrive.ts';
 import { failureOf, failureText, isFinished } from '../../storage/format/outcome.ts';
 import { abortError, cancelMessage, type Message, type Proof, payloadOf } from '../../storage/format/run.ts';
 import { lacksToken } from '../../storage/format/versions.ts';
 import { isLost, isProven, ParentChecks } from '../../storage/proofs.ts';
 import type { RunStore } from '../../storage/run-store.ts';
+import { RunView } from '../../storage/run-view.ts';
 import type { ClaimedRun, Journal } from '../journal/journal.ts';
 import { persistOrPostpone } from '../journal/persist.ts';
 
@@ -151,7 +152,7 @@ export async function checkParent({ journal, definition, store, jobId, data }: R
     if (state !== 'gone') return state === 'lost';
     // `gone` means that a restart of the parent has dropped the record that `proof` names. A parent cancels its
     // unfinished children before it restarts, so a child that has a cancellation is no orphan.
-    if (await isCancelled(store, { id: jobId, data: JSON.stringify(data) })) return false;
+    if (await new RunView(store, jobId, data).isCancelled()) return false;
     // The child has no cancellation, but a failover since the first `stateOf` may have undone both the cancellation and
     // the parent's restart. The parent's record would then be stored again, so check once more.
     return (await checks.stateOf(proof)) !== 'stored';

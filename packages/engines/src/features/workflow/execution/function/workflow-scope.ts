@@ -11,7 +11,7 @@ import { checkDelay, checkTimeOrMs } from '../../../../runtime/validation/times.
 import { type StreamReference, sourceOf } from '../../../queue/producer/triggers.ts';
 import { JOB_OPTIONS } from '../../../queue-jobs/job-options.ts';
 import { isContract } from '../../definition/contract.ts';
-import type { RunLimits } from '../../definition/options.ts';
+import type { RunLimits } from '../../definition/limits.ts';
 import { ATTEMPT_OPTIONS, checkAttempts, checkLimits, LIMIT_OPTIONS } from '../../definition/options.ts';
 import type {
   WorkflowAttemptOptions,

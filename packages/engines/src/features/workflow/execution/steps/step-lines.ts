@@ -2,13 +2,11 @@
  * The lines in which the steps of all workflows wait for their limits. The lines only decide the order of the steps.
  * The semaphore and the rate limiter enforce the limits.
  */
-import { workflowCallKey } from '@quorate/patterns/workflow';
 import type { Context } from '../../../../runtime/context.ts';
 import { fingerprintOf } from '../../../../runtime/fingerprint.ts';
 import { UNFINISHED } from '../../../queue/management/keyed-jobs.ts';
 import { type Line, WaitLines } from '../../../queue/wait-lines.ts';
 import type { WorkflowLimitOptions } from '../../definition/scope.ts';
-import { listStartsOf } from '../../storage/format/generations.ts';
 import { TICKET_QUEUE } from '../../storage/format/run.ts';
 import { RunStores } from '../../storage/run-store.ts';
 
@@ -87,10 +85,8 @@ export class StepLines extends WaitLines<WaitingStep, Stage> {
         // The run was woken but is still delayed, so a failover may have lost the wake-up.
         if (isUnclaimed && run.state === 'delayed') await wake(step);
         if (context.serverClock.now() - sinceMs < WOKEN_CHECK_MS) return true;
-        let kind = run.state === 'running' ? 'waiting' : undefined;
-        for await (const item of store.items(jobId, 'journal', listStartsOf(run).journal))
-          if ('call' in item && workflowCallKey(item.call) === callKey) kind = item.kind;
-        return kind === 'waiting' || kind === 'running';
+        const last = await store.view(run).lastEntryOf(callKey);
+        return last === undefined ? run.state === 'running' : last.kind === 'waiting' || last.kind === 'running';
       },
     });
   }

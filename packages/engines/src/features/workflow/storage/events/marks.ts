@@ -2,6 +2,7 @@
  * Derives the state of a run's `waitFor` calls from its journal and inbox: which events they have taken, and how far
  * they have searched.
  */
+
 import {
   type WorkflowCallId,
   type WorkflowEventSource,
@@ -12,6 +13,7 @@ import { fingerprintOf } from '../../../../runtime/fingerprint.ts';
 import type { Scan } from '../../execution/events/scan.ts';
 import type { RememberedEvents, SearchNote } from '../format/events.ts';
 import type { CallEntry, Entry, Message, Note, Origin, RunData } from '../format/run.ts';
+import { takesEventsOnce } from '../format/versions.ts';
 import { Topic } from './topic.ts';
 
 /**
@@ -116,7 +118,7 @@ export class EventMarks {
 
   /** Returns the shared topic of a stream and key, or undefined for a run that keeps its names apart. */
   sharedTopicOf({ stream, key }: WorkflowEventSource): Topic | undefined {
-    return this.#data.eventsOnce === true ? this.#topic([stream, key]) : undefined;
+    return takesEventsOnce(this.#data) ? this.#topic([stream, key]) : undefined;
   }
 
   #topic(parts: string[]): Topic {

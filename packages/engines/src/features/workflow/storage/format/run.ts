@@ -24,7 +24,7 @@ import type { Reading, Values } from '../../../../runtime/values/values.ts';
 import { storedIdOf } from '../../../queue-jobs/job-ids.ts';
 import { type JobOptionsFor, jobOptionsFor } from '../../../queue-jobs/job-options.ts';
 import { VALUE_MAX_BYTES as JOB_MAX_BYTES, newJob } from '../../../queue-jobs/new-jobs.ts';
-import { DEFAULT_LIMITS, type RunLimits } from '../../definition/options.ts';
+import { DEFAULT_LIMITS, type RunLimits } from '../../definition/limits.ts';
 import type { EventNotice, RememberedEvents, SearchNote } from './events.ts';
 import { checkTags, termsOf } from './terms.ts';
 import { FORMAT, lacksToken } from './versions.ts';

@@ -25,3 +25,9 @@ export const servedEarliestReceive = (format: number): boolean => format < 3;
 
 /** Whether the run's release delayed some `await`s, and so may have numbered concurrent calls in another order. */
 export const delayedAwaits = (format: number): boolean => format === 2;
+
+/**
+ * Whether a `waitFor` skips the events that calls with other names have received. Runs that were started before this
+ * rule skip only those of their own name. The format's number does not tell, so the payload does.
+ */
+export const takesEventsOnce = (run: { readonly eventsOnce?: true | undefined }): boolean => run.eventsOnce === true;
