@@ -23,8 +23,8 @@ export { describeErrorGroup, errorGroupOf } from './features/stats/error-groups.
 export { writeStats } from './features/stats/samples.ts';
 export type { StatsSample } from './features/stats/types.ts';
 export { deleteSeenEvents } from './features/stream/storage/removal.ts';
+export { type OperatorSignal, signalAsOperator } from './features/workflow/api/operator-signals.ts';
 export { SeenRuns } from './features/workflow/api/seen-runs.ts';
-export { type OperatorSignal, signalAsOperator } from './features/workflow/control/operator-signals.ts';
 export { isContract } from './features/workflow/definition/contract.ts';
 export { JOB_STATES } from './features/workflow/storage/format/outcome.ts';
 export {

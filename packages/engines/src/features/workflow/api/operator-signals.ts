@@ -8,7 +8,7 @@ import { workflowCallKey } from '@quorate/patterns/workflow';
 import { sleep } from '../../../runtime/async/time.ts';
 import type { Context } from '../../../runtime/context.ts';
 import { randomId } from '../../../runtime/random-id.ts';
-import type { WorkflowRuns } from '../api/runs.ts';
+import { ADDRESS, type Addressed } from '../control/signal-sender.ts';
 import { summaryOf, timelineOf, unreadOf, type WorkflowStepInfo } from '../queries/run-info.ts';
 import { generationOf, isObsolete, OPERATOR_ID, wasReceived } from '../storage/format/generations.ts';
 import { isFinished } from '../storage/format/outcome.ts';
@@ -16,7 +16,7 @@ import { jobIdOf, payloadOf, type Signal } from '../storage/format/run.ts';
 import { rejectionsOf } from '../storage/replies.ts';
 import { type RunStore, RunStores } from '../storage/run-store.ts';
 import { READ_MAX_LENGTH, snapshotOf } from '../storage/snapshot.ts';
-import { ADDRESS, type Addressed } from './signal-sender.ts';
+import type { WorkflowRuns } from './runs.ts';
 
 const POLL_MIN_MS = 20;
 
