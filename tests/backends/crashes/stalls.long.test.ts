@@ -21,7 +21,7 @@ function testStalls(server: StallServer, lacks: readonly string[]): void {
   const paths = Object.entries(PATHS).filter(([, { capability }]) => !lacks.includes(capability ?? ''));
   for (const [name, path] of paths)
     test.each(['reads', 'writes'] as const)(`${name}: a process whose %s stall delays no other`, async (kind) => {
-      // All key-value commits of PostgreSQL share one turn, so each stalled one adds to the wait.
+      // All key-value commits of PostgreSQL share one lock, so each stalled one adds to the wait.
       const requests = await stallEachRequest({ server, path, kind }, path.capability === 'kv' ? 2 : 6);
       expect(requests).toBeGreaterThan(0);
     });

@@ -8,9 +8,9 @@ import { sleep } from '../runtime/async/time.ts';
 
 const KEYS = Array.from({ length: 1000 }, (_, i) => `k${i}`);
 
-/** Two instances with one connection each. Requests and responses take `turnMs` each, and are not pipelined. */
+/** Two instances with one connection each. Requests and responses take `transferMs` each, and are not pipelined. */
 async function behindOneConnection(
-  turnMs: number,
+  transferMs: number,
   run: (env: Env, ...instances: Coordinator[]) => Promise<void>,
 ): Promise<void> {
   const world = new World({ seed: 1n });
@@ -22,7 +22,7 @@ async function behindOneConnection(
       let freeAt = 0;
       const delayMs = (): number => {
         const now = env.clock.monotonic();
-        freeAt = Math.max(freeAt, now) + turnMs;
+        freeAt = Math.max(freeAt, now) + transferMs;
         return freeAt - now;
       };
       return new Coordinator(new LossyLink(env, node, () => false, delayMs).before(engine), env);
@@ -58,13 +58,15 @@ test.each([
   // One request timeout of 2 s, and two probes of the circuit breaker at 250 ms each.
   ['silent', 1e6, 2501],
   ['slow', 5, 20_000],
-])('when the backend is %s, the last of a thousand keys does not wait for all earlier ones', (_how, turnMs, withinMs) =>
-  behindOneConnection(turnMs, async (env, shared) => {
-    const cache = shared.cache('c', (key) => key, { freshMs: 600_000 });
-    const since = env.clock.monotonic();
-    expect(await Promise.all(KEYS.map((key) => cache.get(key)))).toEqual(KEYS);
-    expect(env.clock.monotonic() - since).toBeLessThan(withinMs);
-  }),
+])(
+  'when the backend is %s, the last of a thousand keys does not wait for all earlier ones',
+  (_how, transferMs, withinMs) =>
+    behindOneConnection(transferMs, async (env, shared) => {
+      const cache = shared.cache('c', (key) => key, { freshMs: 600_000 });
+      const since = env.clock.monotonic();
+      expect(await Promise.all(KEYS.map((key) => cache.get(key)))).toEqual(KEYS);
+      expect(env.clock.monotonic() - since).toBeLessThan(withinMs);
+    }),
 );
 
 test('time spent queued behind other keys does not count toward loadMs', () =>

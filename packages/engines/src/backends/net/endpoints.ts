@@ -154,7 +154,7 @@ export class Endpoints {
       const hasOthers = i < this.#urls.length - 1 && performance.now() >= this.#slowUntil;
       const usual = call.isRepeatable === true && hasOthers ? FAILOVER_TIMEOUT_MS : TIMEOUT_MS;
       try {
-        const { tookMs, peer, ...given } = await this.#inTurn(this.#urls[at]!, call, usual);
+        const { tookMs, peer, ...given } = await this.#queued(this.#urls[at]!, call, usual);
         reply = given;
         // A 5xx status means that the member is alive, but perhaps partitioned from its cluster.
         if (reply.status < 500 && isOwn(reply)) {
@@ -244,7 +244,7 @@ export class Endpoints {
     }
   }
 
-  async #inTurn(url: URL, call: HttpRequest, usual: number): Promise<Timed> {
+  async #queued(url: URL, call: HttpRequest, usual: number): Promise<Timed> {
     if (call.signal !== undefined) return this.#send(url, call, usual);
     return this.#queues
       .get(url)!

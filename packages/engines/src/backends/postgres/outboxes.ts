@@ -34,9 +34,9 @@ const messageOf = (row: Row): OutboxMessage => ({
 
 const numberedOf = (row: Row): NumberedMessage => ({ ...messageOf(row), position: Number(row['pos']) });
 
-function expectTurn(row: Row | undefined, outbox: string, under: Fence): asserts row is Row {
+function expectLocks(row: Row | undefined, outbox: string, under: Fence): asserts row is Row {
   if (row?.['may'] !== true) throw leaseLost(under);
-  if (row['turn'] !== false) return;
+  if (row['is_locked'] !== false) return;
   const message = `outbox ${outbox} is waiting for an earlier statement of its relay, which is still running: see pg_stat_activity`;
   throw new EngineError('timed-out', message, { outcome: 'not-applied' });
 }
@@ -65,7 +65,7 @@ export class PostgresOutboxes implements OutboxStore<PostgresClient> {
       `select 1 from ${lease} where name = $${n} and token = $${n + 1}::bigint and owner is not null and ${when} for key share`;
     // An advisory lock, because a numbering that timed out may still be running. It could commit lower positions than
     // the next one, or number a key that has since been dead-lettered and retried.
-    const turn = `turn as materialized (select pg_try_advisory_xact_lock(hashtextextended($1, ${sequence}::regclass::oid::bigint)) as has from held)`;
+    const advisoryLock = `advisory_lock as materialized (select pg_try_advisory_xact_lock(hashtextextended($1, ${sequence}::regclass::oid::bigint)) as has from held)`;
     // `is true` keeps this a filter. If the planner expects few dead letters, a join compares every message with each.
     const isFree = `(not exists (select from ${outbox} h where h.name = $1 and h.key = m.key and h.why is not null and h.holds)) is true`;
     // Reads along the index, and only as far as needed. The opaque limit forces that plan even if the planner expects
@@ -84,15 +84,15 @@ from rows from (json_array_elements($2::text::json), json_array_elements($3::tex
     this.#number = `with fresh as materialized (
   select seq from ${outbox} m where name = $1 and pos is null and ${isFree} order by seq limit $3::int
 ), held as materialized (${held(4, 'exists (select from fresh)')}),
-${turn},
+${advisoryLock},
 numbers as materialized (
-  select seq, nextval(${sequence}) as pos from (select seq from fresh where (select has from turn) order by seq) f
+  select seq, nextval(${sequence}) as pos from (select seq from fresh where (select has from advisory_lock) order by seq) f
 ), behind as materialized (select from numbers where pos <= $6::bigint limit 1), numbered as (
   update ${outbox} o set pos = (array(select pos from numbers))[array_position(array(select seq from numbers), o.seq)]
   where o.seq = any (array(select seq from numbers)) and coalesce(o.pos, 0) = 0 and not exists (select from behind)
 )
 select not exists (select from fresh) or exists (select from held) as may, exists (select from behind) as behind,
-  exists (select from fresh) or exists (select from ${onward}) as waits, (select has from turn) as turn`;
+  exists (select from fresh) or exists (select from ${onward}) as waits, (select has from advisory_lock) as is_locked`;
     // `is true` keeps the keys a hashed filter on the index scan. As a join, a planner that expects few rows would
     // search once per key.
     this.#readOf = `with found as materialized (
@@ -106,9 +106,9 @@ from (select * from found order by pos limit (select count from fitting)) f orde
     this.#remove = `delete from ${outbox}
 where ${lockTimeout} and name = $1 and why is null and pos = any (array(select one::bigint from json_array_elements_text($2::text::json) one))
   and ($3::text is null or (id::text in (select json_array_elements_text($3::text::json))) is true)`;
-    this.#park = `with held as materialized (${held(5, 'true')}), ${turn}, parked as (
-  update ${outbox} set why = $3, holds = $4::boolean where name = $1 and pos = $2::bigint and (select has from turn) returning 1)
-select exists (select from held) as may, exists (select from parked) as found, (select has from turn) as turn`;
+    this.#park = `with held as materialized (${held(5, 'true')}), ${advisoryLock}, parked as (
+  update ${outbox} set why = $3, holds = $4::boolean where name = $1 and pos = $2::bigint and (select has from advisory_lock) returning 1)
+select exists (select from held) as may, exists (select from parked) as found, (select has from advisory_lock) as is_locked`;
     this.#parked = `select id, key, body::text as body, pos, why, holds from ${outbox}
 where name = $1 and why is not null and pos > $3::bigint order by pos limit $2::bigint`;
     this.#parkedSizes = `select octet_length(body) as size from (${this.#parked}) as parked`;
@@ -119,7 +119,7 @@ from ${outbox} group by name order by name`;
     this.#unpark = `with locked as materialized (
   select seq, holds, pos from ${outbox} where name = $1 and key = $2 and why is not null for update
 ), aside as materialized (
-  select seq, holds from locked where not exists (select from locked where pos > $4::bigint)
+  select seq, holds from advisory_lock where not exists (select from advisory_lock where pos > $4::bigint)
 ), dropped as (
   delete from ${outbox} where $3::boolean and seq in (select seq from aside)
 ), again as (
@@ -161,7 +161,7 @@ select count(*)::int as count from aside`;
   ): Promise<readonly NumberedMessage[]> {
     const fence = [under.name, String(under.token)];
     const [row] = await this.#query(this.#number, [outbox, String(position), limit, ...fence, String(readTo)]);
-    expectTurn(row, outbox, under);
+    expectLocks(row, outbox, under);
     if (row['behind'] === true)
       throw new EngineError(
         'mismatch',
@@ -207,7 +207,7 @@ select count(*)::int as count from aside`;
       if (!isUntranslatable(error)) throw error;
       return park(why.replace(/[^ -~]/gu, '?'));
     });
-    expectTurn(row, outbox, under);
+    expectLocks(row, outbox, under);
     return row['found'] === true;
   }
 

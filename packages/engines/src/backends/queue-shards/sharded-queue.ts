@@ -70,11 +70,11 @@ export function shardedQueue(shards: ShardSet): ShardedQueue {
     delete: async (ids, ...rest) => sumOf(await byId(ids, (name, own) => queues.delete(name, own, ...rest))),
     get: async (ids, ...rest) => (await byId(ids, (name, own) => queues.get(name, own, ...rest))).flat(),
     async redrive(which, ...rest) {
-      if (typeof which === 'number') return inTurn(shards, which, (name, limit) => queues.redrive(name, limit));
+      if (typeof which === 'number') return shardByShard(shards, which, (name, limit) => queues.redrive(name, limit));
       return sumOf(await byId(which, (name, own) => queues.redrive(name, own, ...rest)));
     },
     async purge(state, limit) {
-      const count = await inTurn(shards, limit, (name, left) => queues.purge(name, state, left));
+      const count = await shardByShard(shards, limit, (name, left) => queues.purge(name, state, left));
       // After purging the last expired jobs, also delete unused forwarding records. Workers normally delete them, but
       // the queue may no longer have workers. If more records may remain, return `limit`, so that the caller purges
       // again.
@@ -139,7 +139,7 @@ async function maintain(shards: ShardSet, retention: QueueRetention): Promise<bo
 }
 
 /** Calls `change` for one shard after another, until it has changed `limit` jobs in total. Returns that total. */
-async function inTurn(
+async function shardByShard(
   shards: ShardSet,
   limit: number,
   change: (name: string, limit: number) => Promise<number>,

@@ -137,12 +137,12 @@ export const sharingConformance: readonly SharingCase[] = [
     name: 'a session token gives read-your-writes consistency across processes',
     run: withTwoProcesses(async (_env, here, there) => {
       let token = '';
-      for (const [turn, shared] of [here, there, here, there].entries()) {
+      for (const [round, shared] of [here, there, here, there].entries()) {
         const session = shared.session(token);
         const cart = shared.store('carts', { type: 'set' });
-        expectEqual(await cart.get('ann', { session }), turn === 0 ? [] : [`item ${turn - 1}`], 'items in the cart');
-        await cart.add('ann', `item ${turn}`, { session });
-        await cart.remove('ann', `item ${turn - 1}`, { session });
+        expectEqual(await cart.get('ann', { session }), round === 0 ? [] : [`item ${round - 1}`], 'items in the cart');
+        await cart.add('ann', `item ${round}`, { session });
+        await cart.remove('ann', `item ${round - 1}`, { session });
         ({ token } = session);
       }
     }),

@@ -75,7 +75,7 @@ function valueCase(feature: string, count: number, run: (trip: Trip) => Promise<
 
 export const NO_GRACE: { readonly requestsMs: number; readonly jobsMs: number } = { requestsMs: 0, jobsMs: 0 };
 
-async function inTurn<T>(items: readonly T[], map: (item: T, index: number) => Promise<unknown>): Promise<unknown[]> {
+async function inOrder<T>(items: readonly T[], map: (item: T, index: number) => Promise<unknown>): Promise<unknown[]> {
   const results: unknown[] = [];
   for (const item of items) results.push(await map(item, results.length));
   return results;
@@ -83,7 +83,7 @@ async function inTurn<T>(items: readonly T[], map: (item: T, index: number) => P
 
 async function throughRecords({ writer, reader, name, values, check }: Trip): Promise<void> {
   const read = (shared: Coordinator<unknown>, source: readonly unknown[]): Promise<unknown[]> =>
-    inTurn(values, (_, index) => shared.once(`${name}/${index}`, () => source[index]));
+    inOrder(values, (_, index) => shared.once(`${name}/${index}`, () => source[index]));
   check('the first result of once()', await read(writer, values));
   check('the stored result of once()', await read(reader, []));
 
@@ -104,7 +104,7 @@ async function throughQueue({ writer, reader, name, values, check }: Trip): Prom
     return data;
   });
   await worker.stopWhenEmpty();
-  check('the result', await inTurn(ids, (id) => queue.result(id)));
+  check('the result', await inOrder(ids, (id) => queue.result(id)));
   const { jobs } = await queue.list('completed');
   for (const field of ['data', 'progress'] as const)
     check(

@@ -42,7 +42,7 @@ export const workflowStepCases: readonly EngineCase[] = [
     }),
   ),
 
-  workflowCase('keys take turns at a rate limit', async ({ client, queue, until }) => {
+  workflowCase('keys alternate at a rate limit', async ({ client, queue, until }) => {
     const served: string[] = [];
     const rateLimit = client.shared.limit(queue.name, { perSecond: 0.001, burst: 1 });
     const calls = client.shared.workflow(queue.name, (wf, tenant: string) =>
@@ -59,7 +59,7 @@ export const workflowStepCases: readonly EngineCase[] = [
     for (const [index, tenant] of ['large', 'large', 'large', 'small'].entries()) {
       await calls.start(`${index}`, tenant);
       await until('the wait', async () => (await calls.get(`${index}`))?.steps.length === 1);
-      await until('the turn of the first step', hasHead);
+      await until('a slot for the first step', hasHead);
     }
     // A step is listed as waiting before it has reached the line of the rate limit.
     const { key } = linesOf('', { rateLimit }).at(-1)!;

@@ -52,7 +52,7 @@ export interface ClaimedRun extends Claim {
  * count as a crashed attempt.
  *
  * @param seen What the scheduler read when it found the job due.
- * @param queuedSince When this instance began to wait for its turn.
+ * @param queuedSince When this instance began to wait for the lease.
  */
 export async function claimRun<Tx>(
   job: JobDefinition<Tx>,

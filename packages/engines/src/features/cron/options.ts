@@ -73,7 +73,7 @@ export interface JobContext<Tx> {
 }
 
 /** The work of a job. The run succeeds if it resolves, and fails if it throws or rejects. */
-export type JobHandler<Tx> = (turn: JobContext<Tx>) => unknown;
+export type JobHandler<Tx> = (run: JobContext<Tx>) => unknown;
 
 /** The options of a job, validated and with their defaults. */
 export interface JobSettings {

@@ -1,6 +1,6 @@
 /**
  * Durable lines for work that is not a job itself, such as the steps of workflows. A line is a key of an internal
- * queue, and a waiter has a ticket: a job with that key. It is the waiter's turn while its ticket has one of the key's
+ * queue, and a waiter has a ticket: a job with that key. The waiter may proceed while its ticket has one of the key's
  * slots. A waiter can pass several lines in order, and keeps its slot in each while it waits in the next.
  */
 import { Batcher } from '@quorate/env/async';
@@ -43,7 +43,7 @@ export interface WaitLinesOptions<Waiter, Stage> {
   /**
    * Whether a waiter whose ticket has a slot still needs that slot. The waiter may have ended without calling `leave`.
    */
-  isWaiting(waiter: Waiter, turn: { readonly sinceMs: number; readonly isWoken: boolean }): Promise<boolean>;
+  isWaiting(waiter: Waiter, slot: { readonly sinceMs: number; readonly isWoken: boolean }): Promise<boolean>;
 }
 
 /**
@@ -56,7 +56,7 @@ interface Ticket<Waiter, Stage> {
 }
 
 /** The state of a ticket that has a slot, stored in the job's `options`. `sinceMs` is when the ticket got the slot. */
-interface Turn {
+interface SlotState {
   readonly sinceMs: number;
   /** Whether `#handle` has put the waiter into its next line or, if this line is the last, has woken the waiter. */
   readonly isPassedOn: boolean;
@@ -173,7 +173,7 @@ export class WaitLines<Waiter extends readonly string[], Stage extends string> {
 
   /**
    * Reports where a waiter is in `lines`. `stages` has the `stage` of each line in which the waiter has a ticket.
-   * `isWaiting` is whether the waiter is still waiting for its turn in the last of those lines.
+   * `isWaiting` is whether the waiter is still waiting for a slot in the last of those lines.
    */
   async placeOf(
     waiter: Waiter,
@@ -218,7 +218,7 @@ export class WaitLines<Waiter extends readonly string[], Stage extends string> {
     const later = lines.slice(1);
     await this.#context.serverClock.refresh();
     const nowMs = Math.floor(this.#context.serverClock.now());
-    const { sinceMs = nowMs, isPassedOn: wasPassedOn = false }: Partial<Turn> = JSON.parse(job.options ?? '{}');
+    const { sinceMs = nowMs, isPassedOn: wasPassedOn = false }: Partial<SlotState> = JSON.parse(job.options ?? '{}');
     const isJoined = wasPassedOn || (later.length > 0 && (await this.join(waiter, later)));
     // If `join` returned false, the waiter may already have a slot in the next line, so wake it. That case counts as
     // passed on even if `wake` returns false. Otherwise the next call of `#handle` would repeat the `join`, and could
@@ -233,8 +233,8 @@ export class WaitLines<Waiter extends readonly string[], Stage extends string> {
       return RELEASE;
     }
     const delayMs = Math.min(CHECK_MAX_MS, Math.max(isPassedOn ? lines[0]!.checkMs : WAKE_AGAIN_MS, nowMs - sinceMs));
-    const turn: Turn = { sinceMs, isPassedOn };
-    return Object.assign({ kind: 'release', delayMs } as const, { options: JSON.stringify(turn) });
+    const slot: SlotState = { sinceMs, isPassedOn };
+    return Object.assign({ kind: 'release', delayMs } as const, { options: JSON.stringify(slot) });
   }
 
   #request<T>(send: () => Promise<T>): Promise<T> {

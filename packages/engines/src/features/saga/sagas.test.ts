@@ -436,11 +436,11 @@ test('a thousand concurrent starts leave room for lease renewals on a backend th
     const slowly = <P extends object>(port: P, ...names: (keyof P)[]): void => {
       for (const name of names) {
         const ask = (port[name] as (...all: unknown[]) => unknown).bind(port);
-        const inTurn = (...all: unknown[]): Promise<unknown> => {
+        const inOrder = (...all: unknown[]): Promise<unknown> => {
           last = last.then(() => sleep(env, 10));
           return last.then(() => ask(...all));
         };
-        Object.assign(port, { [name]: inTurn });
+        Object.assign(port, { [name]: inOrder });
       }
     };
     slowly(engine.records, 'get', 'put');

@@ -81,7 +81,7 @@ export function scheduleCompanion(context: Context<unknown>, target: ScheduleTar
 }
 
 /** One claim of a timer. */
-interface Turn {
+interface TimerClaim {
   readonly id: string;
   readonly held: HeldJob;
   /** The record as it was last read or written. */
@@ -121,25 +121,25 @@ class Timers {
 
   async handle(held: HeldJob): Promise<QueueOutcome> {
     const timer: Timer = JSON.parse(held.job.data);
-    const turn: Turn = { id: timer.id, held, found: { record: undefined, revision: 0n } };
+    const claim: TimerClaim = { id: timer.id, held, found: { record: undefined, revision: 0n } };
     try {
       await this.#context.serverClock.refresh();
-      turn.found = await this.#store.read(timer.id);
-      if (turn.found.record?.timer !== held.job.id) return await this.#unnamed(timer, turn.found);
-      const waiting = await this.#handleDue(turn, turn.found.record);
-      const { last, isHeldUp: wasHeldUp } = turn.found.record ?? {};
+      claim.found = await this.#store.read(timer.id);
+      if (claim.found.record?.timer !== held.job.id) return await this.#unnamed(timer, claim.found);
+      const waiting = await this.#handleDue(claim, claim.found.record);
+      const { last, isHeldUp: wasHeldUp } = claim.found.record ?? {};
       const mayBeHeldUp = waiting !== undefined || wasHeldUp === true || last?.outcome === 'skipped';
-      const isHeldUp = mayBeHeldUp && (await this.#checkHoldUp(turn));
+      const isHeldUp = mayBeHeldUp && (await this.#checkHoldUp(claim));
       if (!isHeldUp) this.#failing.resolved(timer.id);
       if (waiting !== undefined) return waiting;
       // Crashes would add up over the life of a timer, and make it a suspect.
-      if (held.job.crashes > 0) await this.#change(turn, (record) => record && this.#rules.withNewTimer(record));
-      const { record } = turn.found;
+      if (held.job.crashes > 0) await this.#change(claim, (record) => record && this.#rules.withNewTimer(record));
+      const { record } = claim.found;
       if (record?.timer !== held.job.id) return DONE;
       // The report must be renewed, and must end soon after its cause.
       return releaseFor(Math.min(record.nextAt! - this.#now, isHeldUp ? LATER_MS : Infinity));
     } catch (error) {
-      return this.#failed(turn, error);
+      return this.#failed(claim, error);
     }
   }
 
@@ -156,32 +156,32 @@ class Timers {
   }
 
   /** Handles one time, if one is due. Returns an outcome only if that time has to wait. */
-  async #handleDue(turn: Turn, record: ScheduleRecord): Promise<QueueOutcome | undefined> {
-    const { id } = turn;
+  async #handleDue(claim: TimerClaim, record: ScheduleRecord): Promise<QueueOutcome | undefined> {
+    const { id } = claim;
     const now = this.#now;
     const due = record.nextAt!;
     if (due > now) return undefined;
     const { scheduledAt, isMissed } = this.#choose(record, due, now);
     if ((scheduledAt > due || isMissed) && (await this.#stateOf(id, due)) !== undefined)
-      return this.#record(turn, due, 'started');
+      return this.#record(claim, due, 'started');
     if (scheduledAt > due) {
       const missedSince = record.missedSince ?? due;
-      await this.#change(turn, (found) =>
+      await this.#change(claim, (found) =>
         found?.nextAt === due && found.timer === record.timer
           ? this.#rules.movedTo(found, scheduledAt, missedSince)
           : found,
       );
     }
-    const current = turn.found.record;
+    const current = claim.found.record;
     if (current?.nextAt !== scheduledAt || current.timer !== record.timer) return undefined;
-    if (isMissed) return this.#record(turn, scheduledAt, 'missed');
+    if (isMissed) return this.#record(claim, scheduledAt, 'missed');
     const previous = current.definition.overlap === 'skip' ? lastStarted(current) : undefined;
     if (previous !== undefined && (await this.#isUnfinished(id, previous))) {
-      // The times of a backlog take turns. Otherwise the first would make all others skip.
+      // The times of a backlog run one after another. Otherwise the first would make all others skip.
       const isBacklog = current.definition.missed === 'all' && scheduledAt <= previous.at;
-      return isBacklog ? retryAfter(now - previous.at, SOON_MS) : this.#record(turn, scheduledAt, 'skipped');
+      return isBacklog ? retryAfter(now - previous.at, SOON_MS) : this.#record(claim, scheduledAt, 'skipped');
     }
-    if (turn.held.interruption === 'lost') return releaseFor(0);
+    if (claim.held.interruption === 'lost') return releaseFor(0);
     const { input: stored, context: storedContext, tags } = current.definition;
     // Neither the new job nor the schedule may go on needing the key with which the input was first encoded.
     const input = stored && this.#context.values.reseal(stored);
@@ -189,7 +189,7 @@ class Timers {
     const options = { ...jobOptionsFor('schedule', current.definition), tags, [CALLER]: { context } };
     const start = (): Promise<unknown> => this.#target.start(startedIdOf(id, scheduledAt), input, options);
     await (START.isObserved ? START.trace(this.#callOf(id, scheduledAt), start) : start());
-    return this.#record(turn, scheduledAt, 'started', (latest) =>
+    return this.#record(claim, scheduledAt, 'started', (latest) =>
       latest.definition.input === stored && latest.definition.context === storedContext
         ? { ...latest, definition: { ...latest.definition, input, context } }
         : latest,
@@ -197,8 +197,8 @@ class Timers {
   }
 
   /** Reports a schedule whose latest run or job is stuck, or has outlasted several times. Returns whether it is. */
-  async #checkHoldUp(turn: Turn): Promise<boolean> {
-    const { id, found } = turn;
+  async #checkHoldUp(claim: TimerClaim): Promise<boolean> {
+    const { id, found } = claim;
     const previous = found.record?.definition.overlap === 'skip' ? lastStarted(found.record) : undefined;
     const state = previous && (await this.#stateOf(id, previous.scheduledAt));
     let time = previous?.at;
@@ -206,12 +206,12 @@ class Timers {
       time = this.#rules.next(found.record!, time);
     const isLong = state === 'dead' || (time ?? Infinity) <= this.#now;
     const isHeldUp = (isLong && state !== undefined && this.#target.unfinished.includes(state)) || undefined;
-    await this.#change(turn, (record) =>
+    await this.#change(claim, (record) =>
       record !== undefined && record.isHeldUp !== isHeldUp && lastStarted(record)?.at === previous?.at
         ? { ...record, isHeldUp }
         : record,
     );
-    const text = turn.found.record && holdUpOf(id, turn.found.record);
+    const text = claim.found.record && holdUpOf(id, claim.found.record);
     if (text !== undefined) this.#failing.failed(id, text);
     return text !== undefined;
   }
@@ -223,14 +223,14 @@ class Timers {
   }
 
   async #record(
-    turn: Turn,
+    claim: TimerClaim,
     scheduledAt: number,
     outcome: StoredOutcome['outcome'],
     update = (record: ScheduleRecord): ScheduleRecord => record,
   ): Promise<undefined> {
-    const last = { scheduledAt, at: this.#now, outcome, missedSince: turn.found.record?.missedSince };
-    await this.#change(turn, (record) => record && this.#rules.handled(update(record), last));
-    if (outcome !== 'started' && SKIP.isObserved) SKIP.begin({ ...this.#callOf(turn.id, scheduledAt), outcome })();
+    const last = { scheduledAt, at: this.#now, outcome, missedSince: claim.found.record?.missedSince };
+    await this.#change(claim, (record) => record && this.#rules.handled(update(record), last));
+    if (outcome !== 'started' && SKIP.isObserved) SKIP.begin({ ...this.#callOf(claim.id, scheduledAt), outcome })();
     return undefined;
   }
 
@@ -238,30 +238,30 @@ class Timers {
     return { engine: this.#context.backend.name, name: this.#target.queue, id, scheduledAt: new Date(scheduledAt) };
   }
 
-  async #change(turn: Turn, change: Change): Promise<void> {
-    turn.found = await this.#store.change(turn.id, change, undefined, turn.found);
+  async #change(claim: TimerClaim, change: Change): Promise<void> {
+    claim.found = await this.#store.change(claim.id, change, undefined, claim.found);
   }
 
   /** The time stays due. Never rejects. */
-  async #failed(turn: Turn, error: unknown): Promise<QueueOutcome> {
+  async #failed(claim: TimerClaim, error: unknown): Promise<QueueOutcome> {
     const { warnings, values, hooks } = this.#context;
-    const { record } = turn.found;
+    const { record } = claim.found;
     const waitedMs = this.#now - (record?.nextAt ?? 0);
     // The health monitor reports outages.
     if (isOutage(error) || isTransient(error)) return retryAfter(record === undefined ? 0 : waitedMs, SOON_MS);
-    const message = `schedule ${turn.id} of ${this.#target.subject} cannot start, and keeps trying: ${reasonOf(error)}`;
+    const message = `schedule ${claim.id} of ${this.#target.subject} cannot start, and keeps trying: ${reasonOf(error)}`;
     const context = record?.definition.context;
-    const work = { kind: 'schedule', name: this.#target.name, id: turn.id, attempt: 1, context } as const;
+    const work = { kind: 'schedule', name: this.#target.name, id: claim.id, attempt: 1, context } as const;
     const key = `schedule ${this.#target.queue} ${reasonOf(error)}`;
     warnings.once('QUORATE_QUEUE', message, { key, error, work: hooks.fieldsOf(work, 'stuck') });
-    this.#failing.failed(turn.id, reasonOf(error));
+    this.#failing.failed(claim.id, reasonOf(error));
     // The record keeps its error until a time has been handled, so further attempts are not reported.
     if (record !== undefined && record.error === undefined) {
       hooks.failed(work, 'stuck', error);
     }
     const text = values.encodeText(errorText(error));
-    const note: Change = (found) => (found?.timer === turn.held.job.id ? { ...found, error: text } : found);
-    if (record !== undefined) await this.#change(turn, note).catch(() => {});
+    const note: Change = (found) => (found?.timer === claim.held.job.id ? { ...found, error: text } : found);
+    if (record !== undefined) await this.#change(claim, note).catch(() => {});
     return retryAfter(waitedMs, LATER_MS);
   }
 

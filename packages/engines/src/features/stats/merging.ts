@@ -12,6 +12,8 @@ import {
   archivesOf,
   BRIEF_PREFIX,
   briefKeyOf,
+  COUNTING_PREFIX,
+  countingKeyOf,
   decode,
   encode,
   keptFrom,
@@ -24,9 +26,7 @@ import {
   repeatsIn,
   startOf,
   TIERS,
-  TURN_PREFIX,
   timeOfReport,
-  turnKeyOf,
 } from './storage.ts';
 
 /** However many processes there are, they begin a round only this often. */
@@ -141,7 +141,7 @@ export class Merging {
 
   async #deleteOld(): Promise<void> {
     for (const tier of TIERS) await this.#deleteBefore(tier.prefix, archivesOf(tier, keptFrom(tier, this.#nowMs)));
-    await this.#deleteBefore(TURN_PREFIX, turnKeyOf(minuteOf(this.#nowMs)));
+    await this.#deleteBefore(COUNTING_PREFIX, countingKeyOf(minuteOf(this.#nowMs)));
     await this.#deleteBefore(BRIEF_PREFIX, briefKeyOf(minuteOf(this.#nowMs - HOUR_MS)));
   }
 

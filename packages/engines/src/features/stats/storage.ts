@@ -17,7 +17,7 @@ const FORMAT = 1;
 
 export const MINUTE_MS = 60_000;
 export const REPORT_PREFIX = 'stats/new/';
-export const TURN_PREFIX = 'stats/turns/';
+export const COUNTING_PREFIX = 'stats/turns/';
 export const BRIEF_PREFIX = 'stats/brief/';
 export const ROUND_KEY = 'stats/round';
 
@@ -50,8 +50,8 @@ export const keptFrom = (tier: Tier, nowMs: number): number =>
 export const archivesOf = (tier: Tier, minute: number): string =>
   `${tier.prefix}${String(Math.floor(minute / tier.archive)).padStart(8, '0')}/`;
 
-export const turnKeyOf = (minute: number, subject: string = ''): string =>
-  `${TURN_PREFIX}${String(minute).padStart(10, '0')}/${subject}`;
+export const countingKeyOf = (minute: number, subject: string = ''): string =>
+  `${COUNTING_PREFIX}${String(minute).padStart(10, '0')}/${subject}`;
 
 export const briefKeyOf = (minute: number, subject: string = ''): string =>
   `${BRIEF_PREFIX}${String(Math.floor(minute / HOURS.point)).padStart(8, '0')}/${subject}`;

@@ -80,7 +80,7 @@ export interface StatsFigures {
   /**
    * From the time at which work was due until its start. Undefined if nothing has started, and for a step.
    *
-   * On PostgreSQL and MySQL, the wait of a job with a key begins when it gets the key's turn.
+   * On PostgreSQL and MySQL, the wait of a job with a key begins when it gets a slot of that key.
    */
   readonly wait: StatsDurations | undefined;
   /** The duration of attempts. For a workflow, that of runs from their start to their end. Undefined if none ended. */

@@ -65,7 +65,7 @@ export class Lifecycle implements OnModuleInit, BeforeApplicationShutdown, OnApp
     while (this.#lazyLoads.size > 0) await Promise.allSettled(this.#lazyLoads);
     this.#hasBootstrapped = true;
     try {
-      await this.#inTurn(() => this.#handlers.start());
+      await this.#inOrder(() => this.#handlers.start());
     } catch (error) {
       // Nest calls no shutdown hooks after a failed start.
       this.#shared?.context.shutdown.stopTakingWork();
@@ -105,7 +105,7 @@ export class Lifecycle implements OnModuleInit, BeforeApplicationShutdown, OnApp
     await this.#ended;
   }
 
-  #inTurn(start: () => Promise<void>): Promise<void> {
+  #inOrder(start: () => Promise<void>): Promise<void> {
     const started = this.#lastStart.then(() => (this.runsHandlers ? start() : undefined));
     this.#lastStart = started.catch(() => {});
     return started;
@@ -115,7 +115,7 @@ export class Lifecycle implements OnModuleInit, BeforeApplicationShutdown, OnApp
   async #startLoaded(): Promise<void> {
     // While a module is being loaded, its providers are placeholders. The last load starts the handlers of all.
     if (!this.#hasBootstrapped || this.#lazyLoads.size > 0) return;
-    const starts = this.#loaded.splice(0).map((each) => this.#inTurn(() => this.#handlers.start(each)));
+    const starts = this.#loaded.splice(0).map((each) => this.#inOrder(() => this.#handlers.start(each)));
     await Promise.allSettled(starts);
     await Promise.all(starts);
   }

@@ -3,7 +3,7 @@ import { EngineError, isInstance } from '../errors/engine-error.ts';
 import { stateOf } from '../process/shared-state.ts';
 import { channelOf, OPERATION_KINDS, type OperationCall, type OperationKind } from './operation.ts';
 
-/** `refused` is not a fault: another process had its turn, or the caller cancelled. */
+/** `refused` is not a fault: another process came first, or the caller cancelled. */
 export type OperationOutcome = 'done' | 'refused' | 'failed';
 
 /** Called when an operation starts. Returns a function that is called when it ends. */

@@ -5,7 +5,7 @@ import { has } from '../../sql/pool.ts';
 import { endsWithTransaction } from '../../sql/transaction-scope.ts';
 import { isPool, type PostgresClient, type Query, queryOf } from '../client.ts';
 import { notInTransaction } from '../errors.ts';
-import { checkedInTurn, statusOf } from './in-turn.ts';
+import { checkedSender, statusOf } from './checked-sender.ts';
 import { isPglite } from './pglite.ts';
 
 /** Returns the query function for a transaction of the application. */
@@ -30,7 +30,7 @@ export function queryWithin(tx: PostgresClient, warnings: Warnings): Query {
   // The status is checked before the statement, because its writes could not be undone.
   return async (text, params) => {
     if (isKnownOpen && statusOf(tx) !== 'I') return query(text, params);
-    const checked = checkedInTurn(tx, refusalOutside);
+    const checked = checkedSender(tx, refusalOutside);
     if (checked !== undefined) return (checked === tx ? query : queryOf(checked, 'tx', { warnings }))(text, params);
     const [row] = await query(IS_WITHIN);
     // An adapter's results have no column types, so a boolean may still be text.

@@ -1,6 +1,6 @@
 /** Keeps writes without `tx` out of the application's transaction, if the coordinator has only that connection. */
 import { insideTransaction } from '../../sql/single-connection.ts';
-import { checkedInTurn, type Sender, statusOf } from './in-turn.ts';
+import { checkedSender, type Sender, statusOf } from './checked-sender.ts';
 
 /** Matches Quorate's statements that change rows, directly or through a function. */
 const WRITE =
@@ -14,7 +14,7 @@ const isWrite = (text: string): boolean =>
 export function outsideTransaction<Client extends object>(client: Client, text: string): Client | Sender {
   const refusal = (status: unknown): Error | undefined =>
     (status === 'T' || status === 'E') && isWrite(text) ? insideTransaction('PostgreSQL') : undefined;
-  const checked = checkedInTurn(client, refusal);
+  const checked = checkedSender(client, refusal);
   if (checked !== undefined) return checked;
   const error = refusal(statusOf(client));
   if (error !== undefined) throw error;

@@ -7,13 +7,13 @@ import { ENTRY_COLUMNS, RETENTION_MS } from './tables.ts';
 
 export type ScanMode = 'point' | 'forward' | 'reverse';
 
-/** The most expired keys, and the most rows of history, that one turn removes. */
-const EXPIRIES_PER_TURN = 2000;
+/** The most expired keys, and the most rows of history, that one batch removes. */
+const EXPIRIES_PER_BATCH = 2000;
 const SWEEP_ROWS = 10_000;
 /** A read finds keys that expired less than this long ago. Before it would find older ones, it has them deleted. */
 const EXPIRY_LAG_MS = 1000;
-/** Ends the turn of a process that is paused or cut off while it holds the lock. */
-const TURN_TIMEOUT = '10s';
+/** Ends the transaction of a process that is paused or cut off while it holds the lock. */
+const BATCH_TIMEOUT = '10s';
 
 const NOW_MS = '(extract(epoch from statement_timestamp()) * 1000)::bigint';
 
@@ -67,15 +67,15 @@ export const pinStatement = ({ kvPin }: Tables): string => `insert into ${kvPin}
 values ($1::bigint, now() + interval '${RETENTION_MS} milliseconds') on conflict (version) do update set until = excluded.until`;
 
 /**
- * The statements of a turn must see the commit of the previous turn, whatever the session's default isolation. The
- * timeouts end the turn of a process that has stopped sending or reading.
+ * The statements of a batch must see the commit of the previous batch, whatever the session's default isolation. The
+ * timeouts end the transaction of a process that has stopped sending or reading.
  */
-export const CONFIGURE_TURN: string = `set transaction isolation level read committed;
-set local idle_in_transaction_session_timeout = '${TURN_TIMEOUT}'; set local tcp_user_timeout = '${TURN_TIMEOUT}';
-set local lock_timeout = '${TURN_TIMEOUT}'`;
+export const CONFIGURE_BATCH: string = `set transaction isolation level read committed;
+set local idle_in_transaction_session_timeout = '${BATCH_TIMEOUT}'; set local tcp_user_timeout = '${BATCH_TIMEOUT}';
+set local lock_timeout = '${BATCH_TIMEOUT}'`;
 
-/** Waits for the turn, and takes its version. */
-export const beginTurnStatement = ({
+/** Waits for the lock on `kv_clock`, and takes the batch's version. */
+export const beginBatchStatement = ({
   kv,
   kvClock,
 }: Tables): string => `insert into ${kvClock} as clock (id, version, horizon)
@@ -83,7 +83,7 @@ values (1, ${NEXT_VERSION('0')}, 0) on conflict (id) do update set version = ${N
 returning version::text, horizon::text, coalesce((select min(expire_at_ms) from ${kv}) <= ${NOW_MS}, false) as due`;
 
 export const expiredStatement = ({ kv }: Tables): string =>
-  `select key from ${kv} where expire_at_ms <= ${NOW_MS} order by expire_at_ms limit ${EXPIRIES_PER_TURN}`;
+  `select key from ${kv} where expire_at_ms <= ${NOW_MS} order by expire_at_ms limit ${EXPIRIES_PER_BATCH}`;
 
 /** Returns `i` for the spans in which a key was written or deleted after the version `at`. */
 export function conflictStatement({ kv, kvHistory }: Tables, modes: readonly ScanMode[]): string {

@@ -18,10 +18,10 @@ import type { QueryWithin } from '../driver/in-transaction.ts';
 import { hexOf } from '../driver/rows.ts';
 import type { Tables } from '../schema.ts';
 import { BatchQueue } from './batch-queue.ts';
+import { applyBatch, type CommitRequest } from './commit-batch.ts';
 import { runScans, type StoreState, stateOf, type View } from './scans.ts';
 import { countStatement, pinStatement, sweepStatement } from './statements.ts';
 import { RETENTION_MS } from './tables.ts';
-import { type CommitRequest, runTurn } from './turn.ts';
 
 /** Longer than the server lets a paused writer hold the lock. */
 const TIMEOUT_MS = 15_000;
@@ -182,8 +182,8 @@ export class PostgresKvStore implements KvStore {
   async #commitBatch(requests: readonly CommitRequest[]): Promise<(KvCommitResult | KvError)[]> {
     const { env, within, transactions, tables } = this.#options;
     let phase: 'writing' | 'committing' | 'abandoned' = 'writing';
-    const turn = async (tx: PostgresClient): Promise<(KvCommitResult | KvError)[]> => {
-      const results = await runTurn(within(tx), tables, requests);
+    const write = async (tx: PostgresClient): Promise<(KvCommitResult | KvError)[]> => {
+      const results = await applyBatch(within(tx), tables, requests);
       await this.#sweepIfDue(within(tx));
       // The callers have been told that nothing was applied, so this must roll back.
       if (phase === 'abandoned') throw new KvError('timed-out', 'the commit was abandoned');
@@ -191,7 +191,7 @@ export class PostgresKvStore implements KvStore {
       return results;
     };
     try {
-      return await withTimeout(env, TIMEOUT_MS, 'key-value commit', () => transactions.run(turn));
+      return await withTimeout(env, TIMEOUT_MS, 'key-value commit', () => transactions.run(write));
     } catch (error) {
       const mayHaveCommitted = phase !== 'writing';
       phase = 'abandoned';

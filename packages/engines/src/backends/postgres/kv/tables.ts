@@ -1,9 +1,9 @@
 /**
  * The tables of the transactional key-value store.
  *
- * Writers take turns by locking the single row of `kv_clock`, and each turn gets the next version. A row that is
- * overwritten or deleted moves from `kv` to `kv_history`, so a snapshot is only a version number and needs no open
- * transaction. `horizon` is the oldest version that can still be read, and `kv_pin` holds it back for long snapshots.
+ * Each batch of commits locks the single row of `kv_clock`, and gets the next version. A row that is overwritten or
+ * deleted moves from `kv` to `kv_history`, so a snapshot is only a version number and needs no open transaction.
+ * `horizon` is the oldest version that can still be read, and `kv_pin` holds it back for long snapshots.
  */
 import type { MigrationStep } from '../../sql/migrations.ts';
 import { index, table } from '../migrations/steps.ts';
@@ -12,7 +12,7 @@ import type { Tables } from '../schema.ts';
 /** How long history is kept without a pin, and how long a pin lasts. */
 export const RETENTION_MS = 120_000;
 
-/** `version` and `place` form the versionstamp. `place` numbers the commits of one turn. */
+/** `version` and `place` form the versionstamp. `place` numbers the commits of one batch. */
 const ENTRY = `key bytea not null,
   version bigint not null,
   place int not null,

@@ -60,18 +60,18 @@ export class RedisTexts extends RedisStore<string> implements SharedTexts {
   }
 
   async #read(key: string, options: SessionOption | undefined): Promise<TextState> {
-    return readText(await this.#inTurn(key, options, () => this.ask(GET, key, undefined)));
+    return readText(await this.#inOrder(key, options, () => this.ask(GET, key, undefined)));
   }
 
   #edit(key: string, options: SessionOption | undefined, deltaOf: (state: TextState) => TextState): Promise<void> {
-    return this.#inTurn(key, options, () => this.#replace(key, deltaOf));
+    return this.#inOrder(key, options, () => this.#replace(key, deltaOf));
   }
 
   /**
    * A call takes several round trips, each of which is ordered by its key. The call as a whole is therefore ordered
    * under another name.
    */
-  #inTurn<T>(key: string, options: SessionOption | undefined, call: () => Promise<T>): Promise<T> {
+  #inOrder<T>(key: string, options: SessionOption | undefined, call: () => Promise<T>): Promise<T> {
     const line = this.#idOf(key);
     return this.withinTimeout(options, () => this.order.run(line, undefined, call));
   }

@@ -9,7 +9,7 @@ import { REQUEST_TIMEOUT_MS, withTimeouts } from '../../../runtime/intercept.ts'
 import { queueStoreOf } from '../../queue-jobs/store.ts';
 import { Meter } from '../../stats/meter.ts';
 import type { BacklogProbe } from '../../stats/recorder.ts';
-import { minuteOf, queueOfSubject, type Subject, turnKeyOf } from '../../stats/storage.ts';
+import { countingKeyOf, minuteOf, queueOfSubject, type Subject } from '../../stats/storage.ts';
 import { LOOKUP_MAX_MS } from '../../stats/uncommitted.ts';
 import type { Attempt, WorkerConfig } from './attempt.ts';
 import { FINAL_ERROR, STORED_ERROR, type WithFinalError } from './hooks.ts';
@@ -59,12 +59,12 @@ export const countWaiting: BacklogProbe = async (context, subjects) => {
   const backlogs: [Subject, null, number][] = [];
   for (const [at, subject] of subjects.entries())
     if (short[at]! < MERGED_COUNT_MAX) backlogs.push([subject, null, short[at]!]);
-    else if (await takeTurn(context, subject)) backlogs.push([subject, null, await count(subject, BACKLOG_MAX)]);
+    else if (await claimCounting(context, subject)) backlogs.push([subject, null, await count(subject, BACKLOG_MAX)]);
   return backlogs;
 };
 
-async function takeTurn({ env, backend, serverClock }: Context<unknown>, subject: Subject): Promise<boolean> {
-  const key = turnKeyOf(minuteOf(serverClock.now()), subject);
+async function claimCounting({ env, backend, serverClock }: Context<unknown>, subject: Subject): Promise<boolean> {
+  const key = countingKeyOf(minuteOf(serverClock.now()), subject);
   return (await withTimeouts(env, backend.records).put(key, new TextEncoder().encode('{}'), 0n)).stored;
 }
 

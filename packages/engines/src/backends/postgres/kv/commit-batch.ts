@@ -1,4 +1,4 @@
-/** One turn of a writer: validates and applies a batch of commits, inside one PostgreSQL transaction. */
+/** Validates and applies a batch of commits, inside one PostgreSQL transaction. */
 import {
   evaluateWrite,
   type KvCommitResult,
@@ -14,8 +14,8 @@ import { bytesOf, hexOf } from '../driver/rows.ts';
 import { quoteLiteral, type Tables } from '../schema.ts';
 import { modesOf, runScans, spanParameter } from './scans.ts';
 import {
-  beginTurnStatement,
-  CONFIGURE_TURN,
+  beginBatchStatement,
+  CONFIGURE_BATCH,
   conflictStatement,
   expiredStatement,
   writeStatement,
@@ -33,23 +33,23 @@ type Changes = Map<string, KvStoredEntry | undefined>;
 
 /**
  * Sends each statement as one message, because the idle timeout does not apply between the messages of a statement with
- * parameters. Those of a turn have no backslash: their keys and values are hexadecimal.
+ * parameters. The parameters can be inlined safely, because keys and values are hexadecimal and contain no backslash.
  */
 const inOneMessage =
   (query: Query): Query =>
   (text, parameters = []) =>
     query(text.replace(/\$(\d)::/g, (_, n: string) => `${quoteLiteral(String(parameters[Number(n) - 1]))}::`));
 
-export async function runTurn(
+export async function applyBatch(
   within: Query,
   tables: Tables,
   requests: readonly CommitRequest[],
 ): Promise<(KvCommitResult | KvError)[]> {
   const query = inOneMessage(within);
-  await query(CONFIGURE_TURN);
-  const [turn] = await query(beginTurnStatement(tables));
-  const [version, horizon] = [turn!['version'] as string, BigInt(turn!['horizon'] as string)];
-  const expired = turn!['due'] === true ? await query(expiredStatement(tables)) : [];
+  await query(CONFIGURE_BATCH);
+  const [clock] = await query(beginBatchStatement(tables));
+  const [version, horizon] = [clock!['version'] as string, BigInt(clock!['horizon'] as string)];
+  const expired = clock!['due'] === true ? await query(expiredStatement(tables)) : [];
   const changes: Changes = new Map(expired.map(({ key }) => [binaryFromBytes(bytesOf(key)), undefined]));
   const conflicting = await findConflicts(query, tables, requests);
   const stored = await loadOperands(query, tables, requests);
@@ -74,7 +74,7 @@ export async function runTurn(
   return results;
 }
 
-/** Returns the indexes of the requests whose reads were changed by earlier turns. */
+/** Returns the indexes of the requests whose reads were changed by earlier batches. */
 async function findConflicts(query: Query, tables: Tables, requests: readonly CommitRequest[]): Promise<Set<number>> {
   const spans = requests.flatMap(
     ({ read }, i) => read?.spans.map((span) => ({ i, at: read.at, ...spanParameter(span, false) })) ?? [],

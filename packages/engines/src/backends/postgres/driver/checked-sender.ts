@@ -32,7 +32,7 @@ export const statusOf = (client: object): unknown => (client as Connection).getT
  *
  * Returns undefined if that moment cannot be observed: with `pg.native`, in a busy pipeline, and with other drivers.
  */
-export function checkedInTurn(client: object, refusal: (status: unknown) => Error | undefined): Sender | undefined {
+export function checkedSender(client: object, refusal: (status: unknown) => Error | undefined): Sender | undefined {
   const connection = client as Connection;
   if (connection.getTransactionStatus === undefined) return undefined;
   if (connection.readyForQuery === true) {
