@@ -79,6 +79,13 @@ describe('layers', () => {
     };
     shows(layers, bad, `schedule imports ${features}/workflow/queries/b.ts from a higher layer`, good);
   });
+  test('applies inside the workflow engine, which has no files outside its layers', () => {
+    const workflow = `${features}/workflow`;
+    const good = { [`${workflow}/control/a.ts`]: "import '../storage/format/b.ts';" };
+    const upward = { [`${workflow}/storage/format/b.ts`]: "import '../a.ts';" };
+    shows(layers, upward, `workflow/storage/format imports ${workflow}/storage/a.ts from a higher layer`, good);
+    shows(layers, { [`${workflow}/a.ts`]: '' }, 'is in no layer', good);
+  });
   test('reports a feature that belongs to no layer', () =>
     shows(layers, { [`${features}/new/a.ts`]: '' }, 'is in no layer', { 'packages/engines/src/runtime/a.ts': '' }));
 });
