@@ -7,7 +7,7 @@ import { isTransient } from '../../../runtime/errors/classify.ts';
 import { EngineError, invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import type { Reading } from '../../../runtime/values/values.ts';
 import { committedRun } from '../storage/committed-starts.ts';
-import { type OutputPlace, type OutputRecord, placeOf, placeText } from '../storage/format/output.ts';
+import { type OutputPlace, type OutputRecord, outputRecordOf, placeOf, placeText } from '../storage/format/output.ts';
 import { jobIdOf } from '../storage/format/run.ts';
 import { type OutputStore, outputStoreOf } from '../storage/output-store.ts';
 import type { RunStore } from '../storage/run-store.ts';
@@ -193,7 +193,7 @@ class Reader<T> {
     const overlaps = this.#overlaps && place !== undefined;
     const from = place === undefined ? 0 : place.position + (overlaps ? 0 : 1);
     const page = await this.#request(persists, () => this.#store.read(this.#jobId, from));
-    const records = page.records.map((text) => JSON.parse(text) as OutputRecord);
+    const records = page.records.map(outputRecordOf);
     this.#overlaps = false;
     this.#hasSeenEmpty ||= place === undefined && records.length === 0;
     if (overlaps && records.length === 0) {

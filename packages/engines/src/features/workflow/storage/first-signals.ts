@@ -9,7 +9,7 @@ import { fingerprintOf } from '../../../runtime/fingerprint.ts';
 import { otherContent } from '../../../runtime/identity.ts';
 import type { Values } from '../../../runtime/values/values.ts';
 import { digestOf, isKeyed, isStrayCopy, receivedFingerprint, repeatsCopy, wasReceived } from './format/generations.ts';
-import { BATCH } from './format/records.ts';
+import { BATCH, packedItemsIn } from './format/records.ts';
 import { type Message, messageKey, type RunData, type Signal } from './format/run.ts';
 
 /** The most inboxes whose index is kept. An index takes about 20 bytes for each signal. */
@@ -121,7 +121,7 @@ export class FirstSignals {
         continue;
       }
       for (const record of records) {
-        for (const message of JSON.parse(record) as Message[]) {
+        for (const message of packedItemsIn<Message>(record)) {
           if (message.kind !== 'signal' || isStrayCopy(data, message) || repeatsCopy(data, message)) continue;
           if (position >= index.end && isKeyed(message)) index.positions += `${digestOf(message)}${position} `;
           const key = messageKey(message);

@@ -7,7 +7,7 @@ import type { Context } from '../../../runtime/context.ts';
 import type { Reading } from '../../../runtime/values/values.ts';
 import { EventMarks, type Wait } from './events/marks.ts';
 import { isObsolete } from './format/generations.ts';
-import { itemsIn } from './format/records.ts';
+import { itemsIn, packedItemsIn } from './format/records.ts';
 import {
   type ChildRun,
   childKey,
@@ -199,7 +199,7 @@ export class RunView {
     for await (const record of this.#records('journal')) {
       journal++;
       // Results may be large, and are not needed.
-      for (const item of JSON.parse(record) as (Entry | Note)[])
+      for (const item of packedItemsIn<Entry | Note>(record))
         if (!isNote(item)) entries.push(Object.assign(item, { value: undefined, $value: undefined }));
     }
     const continued = continuedJournal(entries);

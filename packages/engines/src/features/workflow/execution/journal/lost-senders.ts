@@ -2,7 +2,9 @@
  * Finds the messages from a parent or a child that must be ignored, because a failover has lost the sender's journal
  * record that their proof names.
  */
+
 import { workflowCallKey, workflowTraitsOf } from '@quorate/patterns/workflow';
+import { packedItemsIn } from '../../storage/format/records.ts';
 import type { Entry, Message, Proof } from '../../storage/format/run.ts';
 
 const OUTCOMES: readonly string[] = ['done', 'failed', 'abandoned'];
@@ -36,7 +38,7 @@ export class LostSenders {
     if (candidates.length === 0) return;
     await journalRead;
     const proofs = candidates
-      .flatMap((record) => JSON.parse(record) as Message[])
+      .flatMap((record) => packedItemsIn<Message>(record))
       .filter((message) => message.kind !== 'result' || !this.#ended.has(workflowCallKey(message.call)))
       .flatMap(({ proof }) => proof ?? []);
     const areLost = await Promise.all(proofs.map(this.#isLost));

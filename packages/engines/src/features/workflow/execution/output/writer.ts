@@ -11,7 +11,7 @@ import { randomId } from '../../../../runtime/random-id.ts';
 import { Operation } from '../../../../runtime/tracing/operation.ts';
 import { byteLength, checkSize } from '../../../../runtime/values/size.ts';
 import type { CallWithEpoch } from '../../control/redrive-plan.ts';
-import type { OutputMark, OutputRecord, OutputSource } from '../../storage/format/output.ts';
+import { type OutputMark, type OutputRecord, type OutputSource, outputRecordOf } from '../../storage/format/output.ts';
 import { type CallEntry, stepKeyOf, storable } from '../../storage/format/run.ts';
 import { type OutputStore, outputStoreOf } from '../../storage/output-store.ts';
 import { type ClaimedRun, claimLost, type Journal } from '../journal/journal.ts';
@@ -184,7 +184,7 @@ export class OutputWriter {
     const latest = new Map<string, OutputSource>();
     for (let from = 0, isComplete = keys.size === 0; !isComplete;) {
       const page = await journal.persist(() => this.#store.read(jobId, from));
-      for (const { position, parts } of page.records.map((text) => JSON.parse(text) as OutputRecord)) {
+      for (const { position, parts } of page.records.map(outputRecordOf)) {
         for (const { call, key, attempt, isReset } of parts)
           if (keys.has(key)) latest.set(key, { call, key, attempt, isReset });
         from = position + 1;
@@ -276,7 +276,7 @@ export class OutputWriter {
   async #readTail(): Promise<Tail> {
     const text = await this.#readLast();
     if (text === undefined) return { position: 0, id: undefined, sizeBytes: 0, marks: [[0, 0]] };
-    const { position, id, marks, bytesBefore, open, parts } = JSON.parse(text) as OutputRecord;
+    const { position, id, marks, bytesBefore, open, parts } = outputRecordOf(text);
     for (const source of [...open, ...parts]) this.#setSource(source);
     return { position: position + 1, id, marks, sizeBytes: bytesBefore + byteLength(text) };
   }
@@ -344,7 +344,7 @@ export class OutputWriter {
   /** Stores recent records again if a failover has lost them. Throws `claimLost()` if they cannot be restored. */
   async #restore(): Promise<void> {
     const text = await this.#readLast();
-    const last = text === undefined ? undefined : (JSON.parse(text) as OutputRecord);
+    const last = text === undefined ? undefined : outputRecordOf(text);
     if (last?.id === this.#tail?.id) return;
     const missing = this.#recent.filter(({ position }) => position > (last?.position ?? -1));
     if (missing.length === 0) throw claimLost();

@@ -52,6 +52,8 @@ export interface OutputRecord {
   readonly parts: readonly OutputPart[];
 }
 
+export const outputRecordOf = (text: string): OutputRecord => JSON.parse(text);
+
 /** A reader's place in the output, just after a chunk. */
 export interface OutputPlace extends Pick<OutputRecord, 'position' | 'id'> {
   /** How many of the record's chunks come before this place. Undefined if all of them do. */

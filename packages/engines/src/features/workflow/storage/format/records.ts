@@ -20,6 +20,9 @@ type Item = Entry | Note | Message | Outcome;
 
 const FIELDS = ['value', 'error', 'fingerprint', 'start'];
 
+/** Returns the items of a record without decoding the application's data in them. */
+export const packedItemsIn = <T extends Entry | Note | Message>(record: string): T[] => JSON.parse(record);
+
 /** Applies the codec to the application's data in an item. Returns an object that is ready for `JSON.stringify`. */
 export function packItem<T extends Item>(values: Values, item: T): T {
   return 'outcome' in item ? { ...item, outcome: packItem(values, item.outcome) } : values.pack(item, FIELDS);
