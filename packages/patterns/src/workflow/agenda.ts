@@ -7,6 +7,7 @@ import type { WorkflowEffect } from './effects.ts';
 import { EventWaits, type Match } from './event-waits.ts';
 import { compareLetters, type Letter, WorkflowInbox } from './inbox.ts';
 import type { WorkflowCallEntry, WorkflowCallId } from './journal.ts';
+import { NONE } from './none.ts';
 import { SortedList } from './sorted-list.ts';
 
 interface Timer<E> {
@@ -91,11 +92,11 @@ export class Agenda<E> {
   }
 
   /** Returns the search that must come before `take()`, if streams may hold something that is earlier than the rest. */
-  searchBefore(nowMs: number, cancel: Letter<E, 'cancel'> | undefined): WorkflowEffect<E>[] {
-    if (this.events.isEmpty) return [];
+  searchBefore(nowMs: number, cancel: Letter<E, 'cancel'> | undefined): readonly WorkflowEffect<E>[] {
+    if (this.events.isEmpty) return NONE;
     const firstMs = Math.min(this.#earliest(nowMs)?.atMs ?? Infinity, cancel?.message.atMs ?? Infinity);
     const atMs = firstMs === Infinity ? -Infinity : firstMs;
-    return this.events.areKnownAt(atMs) ? [] : this.events.search(atMs);
+    return this.events.areKnownAt(atMs) ? NONE : this.events.search(atMs);
   }
 
   /** Turns the deadline into a cancellation, once all earlier messages are known. */
@@ -115,16 +116,17 @@ export class Agenda<E> {
    *
    * @param cancel A cancellation that has not taken effect. Only earlier events are returned.
    */
-  take(nowMs: number, cancel: Letter<E, 'cancel'> | undefined): AgendaEvent<E>[] | undefined {
-    const events: AgendaEvent<E>[] = [];
+  take(nowMs: number, cancel: Letter<E, 'cancel'> | undefined): readonly AgendaEvent<E>[] | undefined {
+    let events: AgendaEvent<E>[] | undefined;
     for (let event = this.#earliest(nowMs); event !== undefined; event = this.#earliest(nowMs)) {
       if (cancel !== undefined && !this.#precedes(event, cancel)) break;
-      if (!this.#isCertain(event)) return events.length > 0 ? events : undefined;
-      if (events.length > 0 && !this.#mayFollow(event, events[0]!)) break;
-      events.push(this.#remove(event));
+      if (!this.#isCertain(event)) return events;
+      if (events !== undefined && !this.#mayFollow(event, events[0]!)) break;
+      if (events === undefined) events = [this.#remove(event)];
+      else events.push(this.#remove(event));
       if (this.#isSolitary(event)) break;
     }
-    return events;
+    return events ?? NONE;
   }
 
   #earliest(nowMs: number): Candidate<E> | undefined {

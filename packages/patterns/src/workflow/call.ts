@@ -1,6 +1,6 @@
 /** The state of one call of a workflow function, or of one compensation. */
 import { workflowTraitsOf } from './call-types.ts';
-import type { WorkflowCall, WorkflowCallEntry, WorkflowCallId } from './journal.ts';
+import { type WorkflowCall, type WorkflowCallEntry, type WorkflowCallId, workflowCallKey } from './journal.ts';
 
 /** A moment of a run: its place among those that matter for races, and its turn. */
 export interface Mark {
@@ -10,6 +10,8 @@ export interface Mark {
 
 export interface Call<E> extends Pick<WorkflowCall, 'waitMs' | 'endMs' | 'event' | 'compensates' | 'isCleanup'> {
   readonly id: WorkflowCallId;
+  /** The {@link workflowCallKey} of `id`. */
+  readonly key: string;
   /** Its place among the calls of the run. */
   readonly sequence: number;
   /** The number of calls that had ended when it was made. */
@@ -64,6 +66,7 @@ export const newCall = <E>(
   call: Partial<WorkflowCall> = {},
 ): Call<E> => ({
   id,
+  key: workflowCallKey(id),
   sequence,
   after: 0,
   turn,

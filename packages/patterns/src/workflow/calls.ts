@@ -10,9 +10,13 @@ import {
   type WorkflowCallId,
   workflowCallKey,
 } from './journal.ts';
+import { NONE } from './none.ts';
 
 /** The number of calls that a description lists. */
 const SHOWN_MAX = 5;
+
+const isSameCall = (a: WorkflowCallId, b: WorkflowCallId): boolean =>
+  a.name === b.name && a.type === b.type && a.occurrence === b.occurrence;
 
 export class Calls<E> {
   /** The calls that are not over, in their order, by key. */
@@ -31,6 +35,8 @@ export class Calls<E> {
   readonly wakeable: Set<Call<E>> = new Set();
   readonly #agenda: Agenda<E>;
   readonly #occurrences = new Map<string, number>();
+  /** The last call that was added. Most lookups are for it, and then need no key. */
+  #latest: Call<E> | undefined;
   /** The calls that may have to be started, and those that may have to be stopped. */
   readonly #toStart = new Set<Call<E>>();
   readonly #toStop = new Set<Call<E>>();
@@ -69,7 +75,8 @@ export class Calls<E> {
   add(id: WorkflowCallId, options?: WorkflowCall): Call<E> {
     const call = newCall<E>(id, this.count++, this.turn, options);
     call.after = this.ended;
-    this.open.set(workflowCallKey(id), call);
+    this.open.set(call.key, call);
+    this.#latest = call;
     if (isChild(id)) this.children++;
     if (call.compensates === true) this.#toUndo.push(call);
     this.review(call);
@@ -77,7 +84,8 @@ export class Calls<E> {
   }
 
   get(id: WorkflowCallId): Call<E> | undefined {
-    return this.open.get(workflowCallKey(id));
+    const latest = this.#latest;
+    return latest !== undefined && isSameCall(latest.id, id) ? latest : this.open.get(workflowCallKey(id));
   }
 
   /** Adds to an entry when its call was made, unless its place in the journal shows that. A redrive needs it. */
@@ -92,7 +100,8 @@ export class Calls<E> {
     this.wakeable.delete(call);
     call.phase = phase;
     call.untilMs = untilMs;
-    if (phase === 'over' && this.open.delete(workflowCallKey(call.id))) this.ended++;
+    if (phase === 'over' && this.open.delete(call.key)) this.ended++;
+    if (phase === 'over' && call === this.#latest) this.#latest = undefined;
     if (phase === 'over' && isChild(call.id)) this.children--;
     this.review(call);
   }
@@ -127,9 +136,13 @@ export class Calls<E> {
   }
 
   /** Returns the effects that start the new calls. */
-  start(nowMs: number): WorkflowEffect<E>[] {
-    const effects = Array.from(this.#toStart, (call) => this.#start(call, nowMs));
-    this.#toStart.clear();
+  start(nowMs: number): readonly WorkflowEffect<E>[] {
+    if (this.#toStart.size === 0) return NONE;
+    const effects = new Array<WorkflowEffect<E>>(this.#toStart.size);
+    let index = 0;
+    for (const call of this.#toStart) effects[index++] = this.#start(call, nowMs);
+    // Starting a step removes it, and `clear()` would allocate even for an empty set.
+    if (this.#toStart.size > 0) this.#toStart.clear();
     return effects;
   }
 
@@ -138,11 +151,27 @@ export class Calls<E> {
    *
    * @param hasReturned Whether the function has returned, so that no compensation has to wait for them.
    */
-  stop(nowMs: number, hasReturned: boolean): WorkflowEffect<E>[] {
-    if (this.#toStop.size === 0) return [];
-    const effects = [...this.#toStop].flatMap((call) => this.#stop(call, nowMs, hasReturned && call.hasLost) ?? []);
+  stop(nowMs: number, hasReturned: boolean): readonly WorkflowEffect<E>[] {
+    if (this.#toStop.size === 0) return NONE;
+    const effects: WorkflowEffect<E>[] = [];
+    for (const call of [...this.#toStop]) {
+      const effect = this.#stop(call, nowMs, hasReturned && call.hasLost);
+      if (effect !== undefined) effects.push(effect);
+    }
     this.#toStop.clear();
     return effects;
+  }
+
+  /** Returns the effects that record these events. */
+  effectsOf(events: readonly AgendaEvent<E>[], atMs: number): readonly WorkflowEffect<E>[] {
+    let effects: WorkflowEffect<E>[] | undefined;
+    for (const event of events) {
+      const effect = this.effectOf(event, atMs);
+      if (effect === undefined) continue;
+      if (effects === undefined) effects = [effect];
+      else effects.push(effect);
+    }
+    return effects ?? NONE;
   }
 
   /** Returns the effect that records an event, if it needs one. */

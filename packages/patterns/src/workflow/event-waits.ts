@@ -6,6 +6,7 @@ import type { Call } from './call.ts';
 import type { WorkflowEffect, WorkflowMatch } from './effects.ts';
 import { receiverAmong } from './inbox.ts';
 import { type WorkflowCallId, workflowCallKey } from './journal.ts';
+import { NONE } from './none.ts';
 
 interface Search<E> {
   readonly call: Call<E>;
@@ -40,7 +41,10 @@ export class EventWaits<E> {
 
   /** The earliest match of a call that is awaited. Calls with one name compete for it like receives. */
   get next(): Match<E> | undefined {
-    if (this.isEmpty) return undefined;
+    return this.isEmpty ? undefined : this.#earliest();
+  }
+
+  #earliest(): Match<E> | undefined {
     const ready = [...this.#searches.values()].filter(({ call, match }) => match !== undefined && !call.hasLost);
     if (ready.length === 0) return undefined;
     const first = ready.reduce((earliest, each) => (compare(each, earliest) < 0 ? each : earliest));
@@ -99,18 +103,19 @@ export class EventWaits<E> {
 
   /** Whether no call can still find an event from before this time. */
   areKnownAt(atMs: number): boolean {
+    if (this.isEmpty) return true;
     for (const { match, asOfMs } of this.#searches.values())
       if (match === undefined && (asOfMs < atMs || asOfMs === NEVER)) return false;
     return true;
   }
 
   /** Returns the effect that searches for the calls whose result is in doubt, or older than `atMs`. */
-  search(atMs: number = NEVER): WorkflowEffect<E>[] {
-    if (this.isEmpty) return [];
-    const calls = [...this.#searches.values()]
-      .filter(({ match, asOfMs, isInDoubt }) => match === undefined && (isInDoubt || asOfMs < atMs || asOfMs === NEVER))
-      .map(({ call }) => call.id);
-    return calls.length === 0 ? [] : [{ kind: 'search', calls, atMs }];
+  search(atMs: number = NEVER): readonly WorkflowEffect<E>[] {
+    if (this.isEmpty) return NONE;
+    const calls: WorkflowCallId[] = [];
+    for (const { call, match, asOfMs, isInDoubt } of this.#searches.values())
+      if (match === undefined && (isInDoubt || asOfMs < atMs || asOfMs === NEVER)) calls.push(call.id);
+    return calls.length === 0 ? NONE : [{ kind: 'search', calls, atMs }];
   }
 
   /** Reports the result of a search. It has seen all events that were committed by `asOfMs`. */

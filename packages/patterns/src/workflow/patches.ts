@@ -1,5 +1,7 @@
 /** Decides whether a run takes the changed code behind `patched()`. An entry records the decision if it does. */
+
 import type { WorkflowEntry } from './journal.ts';
+import { NONE } from './none.ts';
 
 export class Patches {
   readonly #decisions = new Map<string, boolean>();
@@ -37,7 +39,10 @@ export class Patches {
   }
 
   /** Returns the entries that must be written before anything else happens. */
-  takeEntries<E>(atMs: number): WorkflowEntry<E>[] {
-    return this.#unrecorded.splice(0).map((name) => ({ kind: 'patched', name, atMs }));
+  takeEntries<E>(atMs: number): readonly WorkflowEntry<E>[] {
+    return this.#unrecorded.length === 0 ? NONE : entriesOf(this.#unrecorded.splice(0), atMs);
   }
 }
+
+const entriesOf = <E>(names: readonly string[], atMs: number): WorkflowEntry<E>[] =>
+  names.map((name) => ({ kind: 'patched', name, atMs }));

@@ -14,7 +14,7 @@ import { type Call, isWait, type Mark, receives, takesSignal } from './call.ts';
 import { workflowTraitsOf } from './call-types.ts';
 import type { Calls } from './calls.ts';
 import type { Letter, WorkflowInbox } from './inbox.ts';
-import { describeWorkflowCall, type WorkflowCallEntry, workflowCallKey } from './journal.ts';
+import { describeWorkflowCall, type WorkflowCallEntry } from './journal.ts';
 
 /** The moment at which a race was decided. `turn` is the one in which it began. */
 interface Loss extends Mark {
@@ -159,14 +159,14 @@ export class UnseenRaces<E> {
 
   /** Call this for each entry of a call. If it contradicts a doubt, an earlier release has gone on from there. */
   recorded(call: Call<E>, { kind }: WorkflowCallEntry<E>): void {
-    if (kind === 'abandoned') return;
+    if (kind === 'abandoned' || this.#doubts.size === 0) return;
     this.#forget((doubt) => (call.isHeld && doubt.made.includes(call)) || (kind === 'done' && needs(call, doubt)));
   }
 
   /** Call this for each outcome. It consumes its message, if it has one. */
   delivered(call: Call<E>, { message, event }: WorkflowCallEntry<E>): void {
     if (call.cancellation === undefined) this.#cause = call;
-    const position = event === undefined ? message : workflowCallKey(call.id);
+    const position = event === undefined ? message : call.key;
     const letter = message === undefined ? undefined : this.#inbox.consume(message);
     if (position === undefined || !receives(call.id)) return;
     if (call.hasLost || call.cancellation !== undefined) this.#refused.set(position, letter);

@@ -1,5 +1,6 @@
 /** The calls that were cancelled before they were made. They have no entries, and reject one at a time. */
 import type { WorkflowEffect } from './effects.ts';
+import { NONE } from './none.ts';
 
 /** Cancelled code that has caught this many rejections, one after the other, gets no more. */
 const ROUNDS_MAX = 10_000;
@@ -25,11 +26,11 @@ export class Rejections<E> {
   }
 
   /** Returns the next one, if any. */
-  take(): WorkflowEffect<E>[] {
+  take(): readonly WorkflowEffect<E>[] {
     if (this.#round.length === 0 && this.#later.length > 0) {
       if (++this.#rounds <= ROUNDS_MAX) this.#round = this.#later.reverse();
       this.#later = [];
     }
-    return this.#round.splice(-1);
+    return this.#round.length === 0 ? NONE : this.#round.splice(-1);
   }
 }

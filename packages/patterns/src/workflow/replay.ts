@@ -23,6 +23,7 @@ import type { WorkflowDefect, WorkflowEffect, WorkflowProgress } from './effects
 import { Ending, FOREIGN_AWAIT } from './ending.ts';
 import { EntryApplier } from './entry-applier.ts';
 import type { EventWaits } from './event-waits.ts';
+import type { Letter } from './inbox.ts';
 import {
   describeWorkflowCall,
   startOf,
@@ -34,11 +35,18 @@ import {
   type WorkflowMessage,
   type WorkflowOutcome,
 } from './journal.ts';
+import { NONE } from './none.ts';
 import { UnseenRaces } from './races.ts';
 import { Rejections } from './rejections.ts';
 
 /** The entries at which the function can continue. */
 const TIMED: readonly string[] = ['done', 'failed', 'abandoned', 'cancelling', 'cancelled'];
+
+const recordOf = <E>(entry: WorkflowEntry<E>): WorkflowEffect<E> => ({ kind: 'record', entry });
+
+const cancelling = <E>({ message }: Letter<E, 'cancel'>, atMs: number): WorkflowEffect<E>[] => [
+  recordOf({ kind: 'cancelling', error: message.error, atMs }),
+];
 
 /**
  * The state of a workflow run, from the start of its function until it finishes or is dropped. `E` is the stored form
@@ -140,10 +148,9 @@ export class WorkflowReplay<E = unknown> {
 
   /** Adds durable entries: first those of earlier activations, then each one as it is written. */
   recorded(entries: readonly WorkflowEntry<E>[]): void {
-    for (const entry of entries) {
-      this.#entries.push(entry);
-      this.#patches.add(entry);
-    }
+    for (const entry of entries) this.#patches.add(entry);
+    if (this.isReplaying) for (const entry of entries) this.#entries.push(entry);
+    else this.#entries = entries.slice();
   }
 
   /** Reports that another execution of the function has recorded the entries that have not been applied yet. */
@@ -249,6 +256,7 @@ export class WorkflowReplay<E = unknown> {
    * Returns the defect of a function that returns in the turn in which it has asked for work, which would never run.
    */
   #unawaited(): WorkflowDefect<E> | undefined {
+    if (this.#calls.open.size === 0) return undefined;
     const call = this.#calls.open.values().find((each) => each.turn === this.#calls.turn && isNeededWork(each));
     if (call === undefined) return undefined;
     const why = `the function has returned without awaiting ${describeWorkflowCall(call.id)}, which would never run: await it. In place of forEach(async …), use a loop or Promise.all`;
@@ -270,7 +278,7 @@ export class WorkflowReplay<E = unknown> {
     assert(Number.isFinite(nowMs), 'nowMs must be a finite number');
     this.#calls.turn++;
     this.#races.review();
-    let effects = this.#ending.isFrozen ? [] : this.#rejections.take();
+    let effects = this.#ending.isFrozen ? NONE : this.#rejections.take();
     while (effects.length === 0 && this.isReplaying && this.#ending.stuck === undefined)
       effects = this.#applier.apply(this.#shift());
     if (effects.length === 0 && this.#ending.stuck === undefined) effects = this.#decide(nowMs);
@@ -291,28 +299,25 @@ export class WorkflowReplay<E = unknown> {
   }
 
   /** Decides what happens next, once the function has seen the whole journal. */
-  #decide(nowMs: number): WorkflowEffect<E>[] {
+  #decide(nowMs: number): readonly WorkflowEffect<E>[] {
     this.hasCaughtUp = true;
     if (this.#needsBegun) {
       this.#needsBegun = false;
       return [{ kind: 'record', entry: { kind: 'begun', atMs: this.#timeMs! } }];
     }
     const patches = this.#patches.takeEntries<E>(nowMs);
-    if (patches.length > 0) return patches.map((entry) => ({ kind: 'record', entry }));
+    if (patches.length > 0) return patches.map(recordOf);
     this.#agenda.checkDeadline();
     const calls = this.#calls;
     const isOpen = this.#ending.cancelled === undefined && this.#ending.closed === undefined;
     const cancel = isOpen ? this.#agenda.inbox.cancellation : undefined;
-    const cancelling = (): WorkflowEffect<E>[] => [
-      { kind: 'record', entry: { kind: 'cancelling', error: cancel!.message.error, atMs: nowMs } },
-    ];
     const defect = this.#ending.defect ?? (isOpen ? this.#ending.outcomeDefect : undefined);
     if (cancel !== undefined) {
       if (defect !== undefined || this.#applier.applied === 0 || cancel.message.atMs <= this.#applier.steppedAtMs)
-        return cancelling();
+        return cancelling(cancel, nowMs);
     }
     this.#ending.stuck = defect;
-    if (defect !== undefined) return [];
+    if (defect !== undefined) return NONE;
     if (this.#ending.cancelled !== undefined && this.#rejections.areExhausted && calls.areIdle) this.#ending.drop();
     const doubt = this.#races.check(
       this.#ending.outcome !== undefined,
@@ -329,20 +334,27 @@ export class WorkflowReplay<E = unknown> {
     if (stops.length > 0) return stops;
     if (this.#ending.closed?.kind === 'aborted' && calls.open.size === 0) calls.nextCompensation();
     const search = this.#agenda.searchBefore(nowMs, cancel);
-    if (search.length > 0) return search;
+    return search.length > 0 ? search : this.#release(nowMs, cancel);
+  }
+
+  /** Returns the effects that start the new calls, and record the next events of the agenda or the cancellation. */
+  #release(nowMs: number, cancel: Letter<E, 'cancel'> | undefined): readonly WorkflowEffect<E>[] {
+    const calls = this.#calls;
     const events = this.#agenda.take(nowMs, cancel);
     const broken = events?.[0]?.kind === 'event' && events[0].match.defect !== undefined ? events[0] : undefined;
-    if (broken !== undefined && cancel !== undefined) return cancelling();
+    if (broken !== undefined && cancel !== undefined) return cancelling(cancel, nowMs);
     if (broken !== undefined && broken.call.phase !== 'new') return this.#stop(broken.match.defect!);
     if (broken !== undefined) return [calls.effectOf(broken, nowMs)!];
     const earlier = this.orderAdvice && events?.[0]?.kind === 'message' && this.#races.overtakenBy(events[0].call);
     if (earlier) return this.#stop({ why: `${earlier} and a later receive wait for one signal: ${this.orderAdvice}` });
-    const effects = (events ?? []).flatMap((event) => calls.effectOf(event, nowMs) ?? []);
-    if (cancel === undefined) effects.unshift(...calls.start(nowMs));
-    if (cancel === undefined)
-      return effects.length > 0 || events === undefined ? effects : this.#agenda.events.search();
-    if (events === undefined || effects.length > 0 || this.#ending.outcome !== undefined) return effects;
-    return events.length > 0 ? this.#decide(nowMs) : cancelling();
+    const records = calls.effectsOf(events ?? NONE, nowMs);
+    if (cancel === undefined) {
+      const starts = calls.start(nowMs);
+      if (starts.length > 0) return records.length > 0 ? starts.concat(records) : starts;
+      return records.length > 0 || events === undefined ? records : this.#agenda.events.search();
+    }
+    if (events === undefined || records.length > 0 || this.#ending.outcome !== undefined) return records;
+    return events.length > 0 ? this.#decide(nowMs) : cancelling(cancel, nowMs);
   }
 
   #stop(defect: WorkflowDefect<E>): [] {

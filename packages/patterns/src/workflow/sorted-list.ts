@@ -22,7 +22,8 @@ export class SortedList<T> {
   add(item: T): boolean {
     const index = this.#indexOf(item);
     if (this.#items[index] === item) return false;
-    this.#items.splice(index, 0, item);
+    if (index === this.#items.length) this.#items.push(item);
+    else this.#items.splice(index, 0, item);
     return true;
   }
 
@@ -30,7 +31,8 @@ export class SortedList<T> {
   delete(item: T): boolean {
     const index = this.#indexOf(item);
     if (this.#items[index] !== item) return false;
-    if (index > this.#start) this.#items.splice(index, 1);
+    if (index === this.#items.length - 1) this.#items.pop();
+    else if (index > this.#start) this.#items.splice(index, 1);
     else if (++this.#start * 2 >= this.#items.length) {
       this.#items.splice(0, this.#start);
       this.#start = 0;
