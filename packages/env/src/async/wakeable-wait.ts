@@ -13,7 +13,9 @@ import type { TimeEnv } from './time.ts';
  */
 export class WakeableWait {
   readonly #env: TimeEnv;
-  readonly #wakers = new Set<() => void>();
+  #wakers: Set<() => void> | undefined;
+  /** Shared by the waits that only a `wake` ends. */
+  #untimed: PromiseWithResolvers<void> | undefined;
 
   constructor(env: TimeEnv) {
     this.#env = env;
@@ -24,16 +26,24 @@ export class WakeableWait {
    *
    * @param isOver Whether a `wake` ends this wait.
    */
-  until(at: number, isOver: () => boolean = () => true): Promise<void> {
+  until(at: number, isOver?: () => boolean): Promise<void> {
+    if (at !== Number.POSITIVE_INFINITY || isOver !== undefined) return this.#wait(at, isOver);
+    this.#untimed ??= Promise.withResolvers();
+    return this.#untimed.promise;
+  }
+
+  #wait(at: number, isOver: (() => boolean) | undefined): Promise<void> {
+    this.#wakers ??= new Set();
+    const wakers = this.#wakers;
     return new Promise((resolve) => {
       const end = (): void => {
         timer?.[Symbol.dispose]();
-        this.#wakers.delete(wake);
+        wakers.delete(wake);
         resolve();
       };
-      const wake = (): void => void (isOver() && end());
+      const wake = (): void => void ((isOver === undefined || isOver()) && end());
       const timer = at === Number.POSITIVE_INFINITY ? undefined : this.#env.timers.at(Instant.of(at), end);
-      this.#wakers.add(wake);
+      wakers.add(wake);
     });
   }
 
@@ -44,6 +54,8 @@ export class WakeableWait {
 
   /** Ends the waits in progress. */
   wake(): void {
-    for (const wake of this.#wakers) wake();
+    this.#untimed?.resolve();
+    this.#untimed = undefined;
+    if (this.#wakers !== undefined) for (const wake of this.#wakers) wake();
   }
 }

@@ -149,7 +149,11 @@ export class Series {
   readonly groups: Map<string, ErrorGroup | undefined> = new Map();
 
   tally(part: Part, minute: number): Tally {
-    return this.parts.getOrInsertComputed(part, () => new Map()).getOrInsertComputed(minute, () => new Tally());
+    return this.parts.get(part)?.get(minute) ?? this.#newTally(part, minute);
+  }
+
+  #newTally(part: Part, minute: number): Tally {
+    return this.parts.getOrInsertComputed(part, () => new Map()).getOrInsert(minute, new Tally());
   }
 
   /** Like `tally`, for a name from the application, of which there may be any number. */

@@ -31,12 +31,18 @@ const timing = (globalThis as { performance?: { nodeTiming?: { idleTime?: number
 /** For how long the event loop has waited for events so far. It stays 0 in a runtime that does not report this. */
 const waitedMs = (): number => timing?.idleTime ?? 0;
 
+/** The promises that resolve in the next iteration, for each class of work. */
+interface Iteration {
+  readonly foreground: Promise<void>;
+  readonly background: Promise<void>;
+}
+
 /** Foreground work has a caller that awaits it, such as a lock callback. Background work is started by Quorate. */
 class EventLoopBudget implements Scheduler {
   #iterationStartedAt = 0;
   #waitedBeforeMs = 0;
   #idleUntil = 0;
-  #nextIteration: Promise<void> | undefined;
+  #nextIteration: Iteration | undefined;
   /** CPU time of foreground work in this iteration. It yields for nothing else, because it holds locks. */
   #foregroundMs = 0;
   /**
@@ -63,12 +69,10 @@ class EventLoopBudget implements Scheduler {
     const isForeground = callers.length > 0;
     do {
       this.#nextIteration ??= this.#awaitIteration();
-      await this.#nextIteration;
-      // All waiters wake together. One more microtask lets the other class of work go first.
-      if (isForeground !== this.#isForegroundFirst) await undefined;
+      await (isForeground ? this.#nextIteration.foreground : this.#nextIteration.background);
       for (const caller of callers) caller?.signal?.throwIfAborted();
     } while (this.#isExhausted());
-    return await this.#measure(work, isForeground);
+    return this.#measure(work, isForeground) as Awaited<T>;
   }
 
   #measure<T>(work: () => T, isForeground: boolean): T {
@@ -82,20 +86,20 @@ class EventLoopBudget implements Scheduler {
     return result;
   }
 
-  #awaitIteration(): Promise<void> {
-    return new Promise((resolve) => {
-      const check = (): void => {
-        const now = realMs();
-        if (now < this.#idleUntil) return onNextIteration(check);
-        this.#iterationStartedAt = now;
-        this.#waitedBeforeMs = waitedMs();
-        this.#nextIteration = undefined;
-        this.#foregroundMs = 0;
-        this.#isForegroundFirst = !this.#isForegroundFirst || now < this.#foregroundFirstUntil;
-        resolve();
-      };
-      onNextIteration(check);
-    });
+  #awaitIteration(): Iteration {
+    const [foreground, background] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const check = (): void => {
+      const now = realMs();
+      if (now < this.#idleUntil) return onNextIteration(check);
+      this.#iterationStartedAt = now;
+      this.#waitedBeforeMs = waitedMs();
+      this.#nextIteration = undefined;
+      this.#foregroundMs = 0;
+      this.#isForegroundFirst = !this.#isForegroundFirst || now < this.#foregroundFirstUntil;
+      for (const each of this.#isForegroundFirst ? [foreground, background] : [background, foreground]) each.resolve();
+    };
+    onNextIteration(check);
+    return { foreground: foreground.promise, background: background.promise };
   }
 }
 
