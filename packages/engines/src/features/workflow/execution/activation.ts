@@ -2,8 +2,8 @@
  * One claim of a run: resumes or replays its function, and drives the kernel until the run waits, finishes or is stuck.
  * One loop looks at the current state, performs the next action, and repeats.
  */
-import { WakeableWait } from '@quorate/env/async';
-import { offAbort, onAbort } from '@quorate/patterns/base';
+import { EarliestTimer, WakeableWait } from '@quorate/env/async';
+import { Instant, offAbort, onAbort } from '@quorate/patterns/base';
 import type { WorkflowCallId, WorkflowProgress, WorkflowReplay } from '@quorate/patterns/workflow';
 import type { JournalWrite } from '../../../ports/journal-store.ts';
 import type { QueueOutcome } from '../../../ports/queue-store.ts';
@@ -21,7 +21,7 @@ import { stuckOutcome } from './endings.ts';
 import { errorOutcome } from './error-outcome.ts';
 import { EventSearches } from './events/searches.ts';
 import type { Wakers } from './events/wakers.ts';
-import { type Defect, type Delivery, FunctionHost, isDelivery } from './function/function-host.ts';
+import { type Defect, type Delivery, deliveriesOf, FunctionHost } from './function/function-host.ts';
 import type { RunProgress } from './function/progress.ts';
 import { endRun } from './handover.ts';
 import { claimLost, Journal, type Reservation } from './journal/journal.ts';
@@ -77,6 +77,10 @@ export class Activation implements ExecutingRun {
   readonly #worker: WorkerState;
   readonly #claim: HeldJob;
   readonly #pause: WakeableWait;
+  /** Consecutive steps wait for the same poll, so they share this timer. */
+  readonly #pollTimer: EarliestTimer;
+  /** The monotonic time at which the loop's present wait ends. Infinity if it has none. */
+  #pollAt: number = Number.POSITIVE_INFINITY;
   /**
    * How many records of the inbox the run had read at its last suspension. Infinity if the run was not in this worker's
    * cache.
@@ -105,6 +109,7 @@ export class Activation implements ExecutingRun {
     this.#worker = worker;
     this.#claim = claim;
     this.#pause = new WakeableWait(this.definition.context.env);
+    this.#pollTimer = new EarliestTimer(this.definition.context.env, this.#wake);
     this.work = new PendingWork(this, this.#wake);
     this.children = new Children(this);
   }
@@ -165,7 +170,8 @@ export class Activation implements ExecutingRun {
     this.#claim.onInterrupt = (kind, reason) => this.#interrupt(kind === 'shutdown', reason);
     try {
       await context.serverClock.refresh();
-      const isResumed = await this.#resume();
+      const resuming = this.#resume();
+      const isResumed = resuming !== undefined && (await resuming);
       if (!isResumed) await this.#load();
       this.kernel.markEarlier();
       if (this.journal.follows.journal === 0) this.#claim.recordWait();
@@ -195,6 +201,7 @@ export class Activation implements ExecutingRun {
       return errorOutcome(this, this.#claim, error, this.#worker.pollMs);
     } finally {
       this.#interrupt(false, undefined);
+      this.#pollTimer.clear();
       this.#gate?.close();
       offAbort(this.#worker.draining, onDrain);
       if (listeners.get(this.jobId) === onMessage) listeners.delete(this.jobId);
@@ -211,8 +218,7 @@ export class Activation implements ExecutingRun {
   }
 
   append(entry: Entry): Promise<void> {
-    const write = (): Promise<void> => this.journal.append(entry, this.host.restart !== undefined);
-    const written = 'call' in entry && entry.call.type === 'waitFor' ? this.#searches.append(entry, write) : write();
+    const written = 'call' in entry && entry.call.type === 'waitFor' ? this.#writeOfWait(entry) : this.#write(entry);
     this.work.trackWrite(written);
     if (entry.kind === 'abandoned' && this.host.taskOf(entry.call)?.limits)
       this.work.track(this.gate.abandon(entry.call));
@@ -222,6 +228,14 @@ export class Activation implements ExecutingRun {
     if ('call' in entry && entry.call.type === 'step')
       this.outputIf(entry.kind === 'abandoned' && entry.tookMs === undefined)?.confirm(entry, written);
     return written;
+  }
+
+  #write(entry: Entry): Promise<void> {
+    return this.journal.append(entry, this.host.restart !== undefined);
+  }
+
+  #writeOfWait(entry: CallEntry): Promise<void> {
+    return this.#searches.append(entry, () => this.#write(entry));
   }
 
   attempted(entry: CallEntry): void {
@@ -257,12 +271,12 @@ export class Activation implements ExecutingRun {
   }
 
   /**
-   * Resumes the suspended function that this worker has cached. Returns false if the cache has none, or if the stored
-   * run no longer matches it.
+   * Resumes the suspended function that this worker has cached. Returns undefined if the cache has none. Resolves
+   * with false if the stored run no longer matches it.
    */
-  async #resume(): Promise<boolean> {
+  #resume(): Promise<boolean> | undefined {
     const kept = this.#worker.cache.take(this.jobId);
-    if (kept?.data !== this.#claim.job.data) return false;
+    if (kept?.data !== this.#claim.job.data) return undefined;
     this.host = kept.host;
     this.journal = kept.journal;
     this.#seenBefore = kept.journal.seen;
@@ -308,37 +322,51 @@ export class Activation implements ExecutingRun {
       } else {
         hasRefreshed = false;
         const isIdle = this.work.inFlight === 0 && !kernel.hasAttempts;
-        const outcome = await this.#advance(kernel.next(this.#nowMs), isIdle);
+        const next = this.#advance(kernel.next(this.#nowMs), isIdle);
+        const outcome = next && (await next);
         if (outcome !== undefined) return outcome;
+        if (this.#pollAt < Infinity) this.#pollIfDue();
       }
     }
   }
 
   #advance(progress: WorkflowProgress<ErrorDetails>, isIdle: boolean): Next {
     if (progress.kind === 'stuck') return progress.isPause ? this.#paused(progress) : this.stuck(progress);
-    const deliveries = progress.kind === 'effects' ? progress.effects.filter(isDelivery) : [];
-    this.#hasCaughtUp ||= deliveries.length === 0;
+    const deliveries = deliveriesOf(progress);
+    this.#hasCaughtUp ||= deliveries === undefined;
     if (this.#hasCaughtUp) this.#saveProgress();
     // The function gets a new outcome first. Otherwise it would see every outcome only with `wf.isReplaying`.
-    if (this.#repeats && isIdle && this.journal.hasWritten && deliveries.length === 0) return RELEASE;
+    if (this.#repeats && isIdle && this.journal.hasWritten && deliveries === undefined) return RELEASE;
     if (progress.kind === 'finished') return isIdle ? this.#finish(progress) : this.#waitUntil(undefined);
-    if (deliveries.length > 0) return this.#deliver(deliveries);
+    if (deliveries !== undefined) return this.#deliver(deliveries);
     checkLimits(this);
     if (this.work.halt !== undefined && isIdle) return this.work.halt();
     if (progress.kind === 'effects' && progress.effects[0]?.kind === 'search')
       return this.#searches.search(progress.effects[0]);
     if (progress.kind === 'effects')
-      return isIdle
-        ? this.#beginWaits(progress.effects)
-        : void executeEffects(this, progress.effects, this.#worker.draining);
+      return isIdle ? this.#beginWaits(progress.effects) : this.#execute(progress.effects);
     if (progress.untilMs !== undefined && progress.untilMs <= this.#nowMs) this.journal.isStale = true;
     if (this.journal.isStale) return undefined;
     return isIdle && progress.kind === 'waiting' ? this.#suspend(progress.untilMs) : this.#waitUntil(progress.untilMs);
   }
 
-  async #deliver(deliveries: readonly Delivery[]): Promise<undefined> {
+  #execute(effects: readonly Effect[]): Next {
+    executeEffects(this, effects, this.#worker.draining);
+    // A synchronous step has ended by now. Give the others beside it a moment, so that quick ones share its write.
+    return this.kernel.hasAttempts && this.work.steps.size > 0
+      ? (microtasksDrained() as Promise<undefined>)
+      : undefined;
+  }
+
+  #deliver(deliveries: readonly Delivery[]): Promise<undefined> {
+    const endsSlice = ++this.#deliveries % DELIVERIES_PER_SLICE === 0;
+    if (endsSlice || this.work.steps.size > 0) return this.#deliverLater(deliveries, endsSlice);
+    return this.host.deliver(deliveries);
+  }
+
+  async #deliverLater(deliveries: readonly Delivery[], endsSlice: boolean): Promise<undefined> {
     const { context, name } = this.definition;
-    if (++this.#deliveries % DELIVERIES_PER_SLICE === 0)
+    if (endsSlice)
       await context.handlers.run(
         { feature: 'workflow', name, isAtLeastOnce: false, asyncContext: 'current' },
         () => {},
@@ -353,16 +381,25 @@ export class Activation implements ExecutingRun {
    * Waits until the loop is woken, `untilMs` has come, or the inbox is due to be polled for messages from other
    * processes. Polls happen at multiples of `pollMs`, so that all runs of a worker share one request.
    */
-  async #waitUntil(untilMs: number | undefined): Promise<undefined> {
+  #waitUntil(untilMs: number | undefined): Next {
     const { env, serverClock } = this.definition.context;
     const { pollMs } = this.#worker;
     const now = env.clock.monotonic();
     const dueAt = untilMs === undefined ? Infinity : now + Math.ceil(untilMs - serverClock.now());
     const at = this.work.halt === undefined ? Math.min(dueAt, (Math.floor(now / pollMs) + 1) * pollMs) : dueAt;
-    if (at > now) await this.#pause.until(at);
-    if (env.clock.monotonic() < at) return;
+    this.#pollAt = at;
+    if (at <= now) return undefined;
+    if (at < Infinity) this.#pollTimer.arm(Instant.of(at));
+    return this.#pause.until(Infinity) as Promise<undefined>;
+  }
+
+  /** Call this after `#waitUntil`. If its time has come, the inbox is read, and long steps record their start. */
+  #pollIfDue(): void {
+    const isDue = this.definition.context.env.clock.monotonic() >= this.#pollAt;
+    this.#pollAt = Infinity;
+    if (!isDue) return;
     this.journal.isStale = true;
-    for (const step of this.work.steps.values()) step.announce(pollMs);
+    for (const step of this.work.steps.values()) step.announce(this.#worker.pollMs);
   }
 
   /**
@@ -375,7 +412,7 @@ export class Activation implements ExecutingRun {
     const isPlain = !kernel.hasChildren && !journal.isStale && journal.continued === undefined && !this.#repeats;
     const entries = isPlain ? waitsBegunBy(effects) : undefined;
     const unsent = entries && journal.anticipate(entries);
-    if (unsent === undefined) return void executeEffects(this, effects, this.#worker.draining);
+    if (unsent === undefined) return this.#execute(effects);
     const next = kernel.next(this.#nowMs);
     checkLimits(this);
     const isResting = next.kind === 'waiting' && (next.untilMs ?? Infinity) > this.#nowMs + SHORT_WAIT_MS;

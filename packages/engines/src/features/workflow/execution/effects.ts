@@ -4,10 +4,9 @@ import type { QueueOutcome } from '../../../ports/queue-store.ts';
 import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
 import { RELEASE } from '../../queue/worker/attempt.ts';
 import type { Children, ParentRun } from './children/children.ts';
-import { cancellationOf, type Defect, type FunctionHost, type StepRequest } from './function/function-host.ts';
+import { cancellationOf, type Defect, type FunctionHost } from './function/function-host.ts';
 import { recordKept, spawnsLast } from './function/kept-calls.ts';
 import type { Journal } from './journal/journal.ts';
-import type { PendingWork } from './pending-work.ts';
 import { StepAttempt, type StepRun } from './steps/steps.ts';
 
 export type Effect = WorkflowEffect<ErrorDetails>;
@@ -17,7 +16,6 @@ export interface ExecutingRun extends StepRun, ParentRun {
   readonly journal: Journal;
   readonly host: FunctionHost;
   readonly children: Children;
-  readonly work: PendingWork;
   /** Reports a defect, and returns the outcome that makes the run stuck. */
   stuck(defect: Defect): QueueOutcome;
 }
@@ -29,7 +27,7 @@ export interface ExecutingRun extends StepRun, ParentRun {
  */
 export function executeEffects(run: ExecutingRun, effects: readonly Effect[], draining: AbortSignal): void {
   const { journal, host, children, work } = run;
-  if (draining.aborted && effects.some(({ kind }) => kind === 'run')) work.halt ??= () => RELEASE;
+  if (draining.aborted && effects.some(isAttempt)) work.halt ??= () => RELEASE;
   const spawns = [];
   for (const effect of journal.continued === undefined ? effects : spawnsLast(effects)) {
     if (journal.continued !== undefined && recordKept(run, journal.continued, effect)) continue;
@@ -43,19 +41,9 @@ export function executeEffects(run: ExecutingRun, effects: readonly Effect[], dr
       if (effect.kind === 'run') run.leave(effect.call);
     } else if (effect.kind === 'cancel') work.track(children.cancel(effect));
     else if (effect.kind === 'spawn') spawns.push({ ...effect, spec: host.taskOf(effect.call).child! });
-    else if (effect.kind === 'run') startAttempt(run, effect);
+    else if (effect.kind === 'run') new StepAttempt(run, host.taskOf(effect.call), effect).start();
   }
   if (spawns.length > 0) work.track(children.start(spawns));
 }
 
-function startAttempt(run: ExecutingRun, request: StepRequest): void {
-  const { host, work } = run;
-  const key = workflowCallKey(request.call);
-  const task = host.taskOf(request.call);
-  const step = new StepAttempt(run, task, request);
-  work.steps.set(key, step);
-  work.track(
-    task.inContext!(() => step.run()),
-    () => work.steps.get(key) === step && work.steps.delete(key),
-  );
-}
+const isAttempt = ({ kind }: Effect): boolean => kind === 'run';

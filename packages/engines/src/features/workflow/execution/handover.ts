@@ -33,13 +33,15 @@ export async function endRun(
     warnOfLeftovers(run, host);
     return restartOutcome(run, host, host.restart.input);
   }
-  const finished = { outcome: await checkedResult(definition, data.version, returned), isCancelled };
-  // `next` is set if unreceived `startWith` signals begin a new run with this id. In that case, skip
+  const outcome = definition.result === undefined ? returned : await checkedResult(definition, data.version, returned);
+  const finished = { outcome, isCancelled };
+  // `position` is set if unreceived `startWith` signals begin a new run with this id. In that case, skip
   // `journal.finish()`, which may close the inbox. `journal.finish()` may also read more `startWith` signals, so
-  // `handoverOutcome()` is called again after it.
-  let next = await handoverOutcome(run, host, finished);
-  const follows = next === undefined ? await journal.finish() : undefined;
-  next ??= await handoverOutcome(run, host, finished);
+  // `startingSignal()` is called again after it.
+  let position = startingSignal(run, host, finished);
+  const follows = position === undefined ? await journal.finish() : undefined;
+  position ??= startingSignal(run, host, finished);
+  const next = position === undefined ? undefined : await handoverOutcome(run, host, finished, position);
   if (hasFailed(finished) && waitingSignals(run, host).length > 0)
     await journal.persist(() => markRun(run.store, run.jobId, data, 'held'));
   if (next === undefined) journal.messages.unread.report(definition.context, definition.name, id);
@@ -83,12 +85,16 @@ function startingSignal(run: Run, host: FunctionHost, finished: Finished): numbe
 }
 
 /**
- * Returns the `release` outcome that makes the run's job continue as a new run with the same id. Returns undefined if
- * no new run begins.
+ * Returns the `release` outcome that makes the run's job continue as a new run with the same id.
+ *
+ * @param position That of the signal which starts the new run.
  */
-async function handoverOutcome(run: Run, host: FunctionHost, finished: Finished): Promise<QueueOutcome | undefined> {
-  const position = startingSignal(run, host, finished);
-  if (position === undefined) return undefined;
+async function handoverOutcome(
+  run: Run,
+  host: FunctionHost,
+  finished: Finished,
+  position: number,
+): Promise<QueueOutcome> {
   const { definition, data, journal, store } = run;
   const { signals, unread } = journal.messages;
   const isPassedOn = isPassedOnAmong(signals.values());

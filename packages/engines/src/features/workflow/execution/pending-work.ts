@@ -34,24 +34,50 @@ export class PendingWork {
     this.#wake = wake;
   }
 
-  track(work: Promise<unknown>, onEnd?: () => void): void {
+  track(work: Promise<unknown>): void {
     this.inFlight++;
-    const end = (): void => {
-      this.inFlight--;
-      onEnd?.();
-      this.#wake();
-    };
-    work.then(end, (error: unknown) => {
-      if (error instanceof Postponed) this.halt ??= () => postponedOutcome(this.#run, error);
-      else this.failure ??= { error };
-      end();
-    });
+    work.then(this.#end, this.#fail);
   }
 
   trackWrite(written: Promise<void>): void {
+    this.inFlight++;
     this.writes++;
-    this.track(written, () => this.writes--);
+    written.then(this.#endWrite, this.#failWrite);
   }
+
+  /** Tracks an attempt until it calls `endStep`. */
+  addStep(step: StepAttempt): void {
+    this.inFlight++;
+    this.steps.set(step.callKey, step);
+  }
+
+  /** @param failure Set if the outcome of the attempt could not be written. */
+  endStep(step: StepAttempt, failure?: { readonly error: unknown }): void {
+    if (this.steps.get(step.callKey) === step) this.steps.delete(step.callKey);
+    if (failure === undefined) this.#end();
+    else this.#fail(failure.error);
+  }
+
+  readonly #end = (): void => {
+    this.inFlight--;
+    this.#wake();
+  };
+
+  readonly #fail = (error: unknown): void => {
+    if (error instanceof Postponed) this.halt ??= () => postponedOutcome(this.#run, error);
+    else this.failure ??= { error };
+    this.#end();
+  };
+
+  readonly #endWrite = (): void => {
+    this.writes--;
+    this.#end();
+  };
+
+  readonly #failWrite = (error: unknown): void => {
+    this.writes--;
+    this.#fail(error);
+  };
 
   async reserveNow(): Promise<Reservation> {
     this.writes++;

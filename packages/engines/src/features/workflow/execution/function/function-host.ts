@@ -8,10 +8,10 @@
 import { reasonOf } from '@quorate/patterns/base';
 import {
   describeWorkflowCall,
-  type WorkflowCall,
   type WorkflowCallId,
   type WorkflowDefect,
   type WorkflowEffect,
+  type WorkflowProgress,
   WorkflowReplay,
 } from '@quorate/patterns/workflow';
 import type { EngineEnv } from '../../../../runtime/async/time.ts';
@@ -26,36 +26,18 @@ import type { WorkflowFunction } from '../../definition/scope.ts';
 import { type Entry, type Outcome, storable } from '../../storage/format/run.ts';
 import { delayedAwaits, servedEarliestReceive } from '../../storage/format/versions.ts';
 import { checkPromise, countAwait, follow, followMember } from '../promises/call-promises.ts';
-import { withRaces, wrapRaces } from '../promises/race-watch.ts';
+import { leavingWorkflowCode, withRaces, wrapRaces } from '../promises/race-watch.ts';
 import { markThrown, PromiseOwner, watchPromises } from '../promises/rejections.ts';
 import { CallOrder, RECEIVE_ADVICE } from '../promises/traced-runs.ts';
 import { CallErrors } from './causes.ts';
 import type { CallObserver } from './kept-places.ts';
 import { copyToThrow, detailsOfThrown } from './original-errors.ts';
+import { PendingCall, type Task } from './pending-call.ts';
 import { RunProgress } from './progress.ts';
 import { randomOf } from './random.ts';
-import { type Branch, type BranchCall, type CallArguments, type ScopeTarget, scopeOf } from './workflow-scope.ts';
+import { type Branch, type CallArguments, type ScopeTarget, scopeOf } from './workflow-scope.ts';
 
-/** What the driver needs to perform a call, and to compensate it. */
-export interface Task extends CallArguments {
-  readonly type: WorkflowCall['type'];
-  /**
-   * Calls `run` in the async context in which the workflow function made this call. Set only if the call has `work` or
-   * `compensate`.
-   */
-  readonly inContext: ((run: () => Promise<void>) => Promise<void>) | undefined;
-}
-
-interface Pending extends BranchCall {
-  readonly id: WorkflowCallId;
-  readonly task: Task;
-  readonly branch: Branch | undefined;
-  /** False while the function does not wait for the call, because the call or its branch has lost a race. */
-  isAwaited: boolean;
-  isCancelled: boolean;
-  resolve(value: unknown): void;
-  reject(error: unknown): void;
-}
+export type { Task };
 
 /** A defect of the function. It stops the run, which can continue once the code has been fixed. */
 export type Defect = WorkflowDefect<ErrorDetails>;
@@ -65,8 +47,12 @@ export type StepRequest = WorkflowEffect<ErrorDetails> & { readonly kind: 'run' 
 
 export type Delivery = WorkflowEffect<ErrorDetails> & { readonly kind: 'deliver' | 'reject' };
 
-export const isDelivery = (effect: WorkflowEffect<ErrorDetails>): effect is Delivery =>
+const isDelivery = (effect: WorkflowEffect<ErrorDetails>): effect is Delivery =>
   effect.kind === 'deliver' || effect.kind === 'reject';
+
+/** Returns the kernel's effects if they are deliveries. It never combines those with other effects. */
+export const deliveriesOf = (progress: WorkflowProgress<ErrorDetails>): readonly Delivery[] | undefined =>
+  progress.kind === 'effects' && progress.effects.every(isDelivery) ? progress.effects : undefined;
 
 /** Describes a defect, with the message of the error behind it. */
 export const describeDefect = ({ why, error }: Defect): string =>
@@ -107,7 +93,6 @@ const FOREIGN_AWAIT = 'the function awaits something that is not a workflow call
 const taskKey = ({ name, occurrence = 0 }: WorkflowCallId): string => `${occurrence} ${name}`;
 const ignore = (): void => {};
 const never = (): Promise<never> => new Promise(ignore);
-const captureContext = (): Task['inContext'] => inThisAsyncContext((run) => run());
 
 /**
  * The number of turns in progress in this process. Turns of different runs can overlap. The first turn to begin
@@ -153,7 +138,7 @@ export class FunctionHost implements ScopeTarget {
   #hasAskedToRestart = false;
   readonly #env: EngineEnv;
   readonly #check: (task: Task) => void;
-  readonly #pending = new Map<string, Pending>();
+  readonly #pending = new Map<string, PendingCall>();
   /** The tasks of the calls that have ended, and have a compensation. */
   readonly #undoable = new Map<string, Task>();
   /** The errors that calls have thrown into the function, and whether each comes from a cancellation. */
@@ -204,7 +189,7 @@ export class FunctionHost implements ScopeTarget {
   }
 
   /** Settles the promises of calls, and resolves when the function is blocked again. */
-  deliver(deliveries: readonly Delivery[]): Promise<void> {
+  deliver(deliveries: readonly Delivery[]): Promise<undefined> {
     return this.#turn(() => {
       for (const delivery of deliveries) this.#settle(delivery);
     });
@@ -224,8 +209,8 @@ export class FunctionHost implements ScopeTarget {
     for (;;) {
       const progress = this.kernel.next(0);
       if (progress.kind === 'stuck') return progress;
-      const deliveries = progress.kind === 'effects' ? progress.effects.filter(isDelivery) : [];
-      if (deliveries.length === 0) return undefined;
+      const deliveries = deliveriesOf(progress);
+      if (deliveries === undefined) return undefined;
       await this.deliver(deliveries);
     }
   }
@@ -245,7 +230,8 @@ export class FunctionHost implements ScopeTarget {
           `${describeWorkflowCall({ type, name })} was called inside a step, or after awaiting something that is not a workflow call: call it from the workflow function`,
         );
       const parsed = validate();
-      task = { type, ...parsed, inContext: (parsed.work ?? parsed.compensate) && withRaces(undefined, captureContext) };
+      const inContext = (parsed.work ?? parsed.compensate) && inThisAsyncContext(leavingWorkflowCode);
+      task = Object.assign(parsed, { type, inContext });
       this.#order?.check(`call ${name}`);
       this.#check(task);
     } catch (error) {
@@ -326,34 +312,23 @@ export class FunctionHost implements ScopeTarget {
       isCleanup,
       isCancelled: branch?.isCancelled,
     });
-    if (this.observer !== undefined) this.#orRefuse(`wf.${type}()`, () => this.observer!(id, this.#lastEnded));
-    const { promise, resolve, reject } = Promise.withResolvers<unknown>();
-    let isAwaited = true;
-    const review = (): void => {
-      pending.isAwaited = isAwaited && branch?.isAwaited !== false;
-      this.kernel.setAwaited(id, pending.isAwaited);
-    };
-    const cancel = (): void => {
-      pending.isCancelled = true;
-      this.kernel.cancel(id);
-    };
-    const stop = isCleanup ? review : cancel;
-    const isCancelled = branch?.isCancelled === true;
-    const pending: Pending = { id, task, branch, isAwaited, isCancelled, resolve, reject, review, stop };
+    if (this.observer !== undefined) this.#observe(id);
+    const pending = new PendingCall(this.kernel, id, task, branch);
     this.#pending.set(taskKey(id), pending);
     branch?.add(pending);
-    if (branch?.isAwaited === false) review();
-    const setAwaited = (value: boolean): void => {
-      isAwaited = value;
-      review();
-    };
-    return follow(promise, { setAwaited, used: (hasCallback) => this.kernel.used(id, hasCallback), cancel });
+    if (branch?.isAwaited === false) pending.review();
+    return follow(pending.outcome.promise, pending);
+  }
+
+  #observe(id: WorkflowCallId): void {
+    this.#orRefuse(`wf.${id.type}()`, () => this.observer!(id, this.#lastEnded));
   }
 
   #settle(delivery: Delivery): void {
     const key = taskKey(delivery.call);
     const pending = this.#pending.get(key)!;
-    const { task, branch, resolve, reject } = pending;
+    const { task, branch } = pending;
+    const { resolve, reject } = pending.outcome;
     this.#pending.delete(key);
     this.#lastEnded = delivery.call;
     branch?.delete(pending);
@@ -382,23 +357,32 @@ export class FunctionHost implements ScopeTarget {
     return error;
   }
 
-  async #turn(begin: () => void): Promise<void> {
+  #turn(begin: () => void): Promise<undefined> {
     if (turns++ === 0) [unwatch, unwrap] = [watchPromises(), wrapRaces(followMember)];
     this.#order?.beginTurn();
     this.#isInTurn = true;
     try {
       this.#orRefuse('the worker', checkPromise);
       this.#owner.run(begin);
-      await microtasksDrained();
-    } finally {
-      this.#isInTurn = false;
-      countAwait();
-      if (--turns === 0) for (const stop of [unwatch, unwrap]) stop();
+    } catch (error) {
+      this.#leaveTurn();
+      return Promise.reject(error);
     }
+    return microtasksDrained().then(this.#endTurn);
+  }
+
+  #leaveTurn(): void {
+    this.#isInTurn = false;
+    countAwait();
+    if (--turns === 0) for (const stop of [unwatch, unwrap]) stop();
+  }
+
+  readonly #endTurn = (): undefined => {
+    this.#leaveTurn();
     if (this.#end === undefined || this.kernel.end !== undefined) return;
     if (this.#end.outcome.kind === 'done') this.leftBehind = this.#findUnawaited();
     this.kernel.ended(this.#end.outcome, this.#end.defect);
-  }
+  };
 
   #findUnawaited(): WorkflowCallId | undefined {
     for (const { id, task, isAwaited, isCancelled } of this.#pending.values())

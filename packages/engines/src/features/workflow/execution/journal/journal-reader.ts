@@ -31,6 +31,8 @@ import { persist } from './persist.ts';
 const isCounted = (entry: Entry): boolean =>
   entry.kind !== 'running' && !(entry.kind === 'waiting' && workflowTraitsOf(entry.call).hasLimits);
 
+const isEntry = (item: Entry | Note): item is Entry => !isNote(item);
+
 /** Thrown if the stored journal or inbox no longer has a record that this worker knows, as after a failover. */
 export class Diverged extends EngineError {
   constructor() {
@@ -181,11 +183,15 @@ export class JournalReader {
   /** Applies a stored record, and returns the number of its entries. */
   protected recorded(record: string): number {
     const items = itemsIn<Entry | Note>(this.run.definition.context.values, record, 'decode');
-    for (const item of items) if (item.kind === 'starting') this.#announced.add(childKey(item.child));
-    for (const item of items) this.events.addItem(item);
-    const entries = items.filter((item): item is Entry => !isNote(item));
+    let count = 0;
+    for (const item of items) {
+      if (item.kind === 'starting') this.#announced.add(childKey(item.child));
+      this.events.addItem(item);
+      if (isEntry(item) && isCounted(item)) count++;
+    }
+    const entries = items.every(isEntry) ? items : items.filter(isEntry);
     this.progressAtMs = entries.at(-1)?.atMs ?? this.progressAtMs ?? items[0]?.atMs;
-    this.journalState.add(record, entries.filter(isCounted).length);
+    this.journalState.add(record, count);
     if (this.stored === undefined) this.apply(entries);
     else for (const entry of entries) this.stored.push(entry);
     return entries.length;
@@ -244,7 +250,8 @@ export class JournalReader {
         listsAtClaim.take(list, from) ?? (await this.persist(() => store.read({ id, list, from, keyQueue })));
       if (list === 'inbox') this.#wasAllRelayed = keyQueue === undefined || isWithoutKeyJobs;
       if (overlap > 0 && !state.endsWith(records[0])) throw new Diverged();
-      if (list === 'inbox') await this.lostSenders.check(records.slice(overlap), this.#reading);
+      if (list === 'inbox' && records.length > overlap)
+        await this.lostSenders.check(records.slice(overlap), this.#reading);
       for (const record of records.slice(overlap)) await take(record);
       if (isComplete || this.usage > 1) return isComplete;
     }

@@ -56,8 +56,8 @@ const ENDINGS: readonly string[] = ['aborted', 'returned'];
 
 /** A record that has not been sent yet, and that further entries may join. */
 interface OpenRecord {
-  readonly texts: string[];
-  length: number;
+  /** The texts of the entries, separated by commas. */
+  texts: string;
   closesInbox: boolean;
   /**
    * Set if the record says that a `receive` has timed out, or that a sleep has ended while a `receive` was waiting. A
@@ -70,7 +70,7 @@ interface OpenRecord {
 
 export class Journal extends JournalReader {
   hasWritten = false;
-  #open: { readonly record: OpenRecord; readonly written: Promise<void> } | undefined;
+  #open: OpenRecord | undefined;
   /** Settles when all journal writes so far have ended. Once a write has failed, all later writes fail too. */
   #tail: Promise<void> = Promise.resolve();
 
@@ -112,7 +112,8 @@ export class Journal extends JournalReader {
   }
 
   note(note: Note): Promise<void> {
-    return this.#join(note).written;
+    this.#join(note);
+    return this.#tail;
   }
 
   /**
@@ -135,7 +136,7 @@ export class Journal extends JournalReader {
    * open for signals, instead of closing it.
    */
   append(entry: Entry, isRestarting: boolean = false): Promise<void> {
-    const { record, written } = this.#join(entry);
+    const record = this.#join(entry);
     record.closesInbox ||= ENDINGS.includes(entry.kind) && !(isRestarting && entry.kind === 'returned');
     const untilMs = this.waits.deadlinePassedBy(entry);
     if (untilMs !== undefined)
@@ -143,7 +144,7 @@ export class Journal extends JournalReader {
         untilMs: Math.max(untilMs, record.timeout?.untilMs ?? 0),
         seen: record.timeout?.seen ?? this.seen,
       };
-    return written;
+    return this.#tail;
   }
 
   /**
@@ -163,7 +164,8 @@ export class Journal extends JournalReader {
   }
 
   send(write: JournalWrite): Promise<void> {
-    this.#tail = this.#tail.then(() => this.#send(() => this.run.store.append(write, this.run.ttlMs), write));
+    this.#open = undefined;
+    this.#tail = this.#tail.then(() => this.#send(write, 'append'));
     return this.#tail;
   }
 
@@ -196,9 +198,8 @@ export class Journal extends JournalReader {
     // on, the inbox exceeds the returned length. The store then rejects the completion, and the run is replayed.
     if (this.messages.unread.count === 0 && !this.isStale && this.seen === this.proven)
       return { journal: this.journalState.length, inbox: this.seen };
-    const { record, written } = this.#join({ kind: 'checkpoint', atMs: this.#nowMs });
-    record.closesInbox = true;
-    await written;
+    this.#join({ kind: 'checkpoint', atMs: this.#nowMs }).closesInbox = true;
+    await this.#tail;
     if (this.isStale) await this.read('inbox', false, (each) => this.received(each));
     return { ...this.follows, inbox: this.seen };
   }
@@ -237,25 +238,25 @@ export class Journal extends JournalReader {
     if (entry.message !== undefined) this.kernel.withhold(entry.message);
   }
 
-  /** Adds an item to the record that will be written next. */
-  #join(item: Entry | Note): { readonly record: OpenRecord; readonly written: Promise<void> } {
+  /** Adds an item to the record that will be written next. `#tail` is then the promise of that write. */
+  #join(item: Entry | Note): OpenRecord {
     const text = this.#textOf(item);
-    if (this.#open === undefined || this.#open.record.length + text.length > RECORD_LENGTH) {
-      const record: OpenRecord = { texts: [], length: 0, closesInbox: false, timeout: undefined };
-      this.#tail = this.#tail.then(() => this.#flush(record));
-      this.#open = { record, written: this.#tail };
+    if (this.#open !== undefined && this.#open.texts.length + text.length < RECORD_LENGTH)
+      this.#open.texts += `,${text}`;
+    else {
+      this.#open = { texts: text, closesInbox: false, timeout: undefined };
+      this.#tail = this.#flush(this.#open, this.#tail);
     }
-    this.#open.record.texts.push(text);
-    this.#open.record.length += text.length + 1;
     return this.#open;
   }
 
-  async #flush(record: OpenRecord): Promise<void> {
-    if (this.#open?.record === record) this.#open = undefined;
-    const { store, ttlMs } = this.run;
-    if (record.timeout !== undefined && store.acceptsTransactions) await this.#checkTimeout(record.timeout);
+  async #flush(record: OpenRecord, earlier: Promise<void>): Promise<void> {
+    await earlier;
+    if (this.#open === record) this.#open = undefined;
+    if (record.timeout !== undefined && this.run.store.acceptsTransactions) await this.#checkTimeout(record.timeout);
     const write = this.#writeOf(`[${record.texts}]`, record.closesInbox || undefined);
-    await this.#send(() => store.append(write, ttlMs), write);
+    const asOfMs = this.run.definition.context.serverClock.now();
+    this.#accepted(await this.#append(write, 'append'), asOfMs);
     this.#written(write);
   }
 
@@ -280,9 +281,7 @@ export class Journal extends JournalReader {
    * store's `append` waits for the transaction to end and never overwrites, so what is read is final.
    */
   async #resolve(entry: Entry): Promise<void> {
-    const { store, ttlMs } = this.run;
-    const write = this.#writeOf(`[${this.#textOf(entry)}]`);
-    await this.#send(() => store.appendAlone(write, ttlMs), write);
+    await this.#send(this.#writeOf(`[${this.#textOf(entry)}]`), 'appendAlone');
     await this.readJournal(false);
   }
 
@@ -292,11 +291,19 @@ export class Journal extends JournalReader {
     return { id, claimId, position: this.journalState.length, record, lastRead, inboxSeen: this.seen, closesInbox };
   }
 
-  async #send(append: () => Promise<number | undefined>, { record }: JournalWrite): Promise<void> {
-    const { definition, isOver } = this.run;
+  async #send(write: JournalWrite, method: 'append' | 'appendAlone'): Promise<void> {
+    const asOfMs = this.run.definition.context.serverClock.now();
+    this.#accepted(await this.#append(write, method), asOfMs);
+  }
+
+  #append(write: JournalWrite, method: 'append' | 'appendAlone'): Promise<number | undefined> {
+    const { store, ttlMs, isOver } = this.run;
     if (isOver) throw claimLost();
-    const asOfMs = definition.context.serverClock.now();
-    const inboxLength = await this.persist(append, record.length);
+    return this.persist(() => store[method](write, ttlMs), write.record.length);
+  }
+
+  /** Takes the response to a write that was sent at `asOfMs`. Throws if the store has refused the write. */
+  #accepted(inboxLength: number | undefined, asOfMs: number): void {
     if (inboxLength === undefined) throw claimLost();
     if (inboxLength > this.seen) this.isStale = true;
     else this.kernel.received([], asOfMs);

@@ -18,7 +18,7 @@ export class ListsAtClaim {
   readonly #context: Context<unknown>;
   readonly #claim: Pick<HeldJob, 'claimedAt' | 'receivedAt'>;
   #lists: ClaimedLists | undefined;
-  readonly #taken = new Set<JournalRead['list']>();
+  readonly #isTaken = { journal: false, inbox: false };
 
   constructor(context: Context<unknown>, claim: Pick<HeldJob, 'job' | 'claimedAt' | 'receivedAt'>) {
     this.#context = context;
@@ -48,7 +48,7 @@ export class ListsAtClaim {
    */
   take(list: 'journal' | 'inbox', from: number): Records | undefined {
     if (!this.#has(list)) return undefined;
-    this.#taken.add(list);
+    this.#isTaken[list] = true;
     const { [list]: end, isWithoutKeyJobs } = this.#lists!;
     if (from >= end.length) return { records: [], isComplete: true, isWithoutKeyJobs };
     if (from < end.length - 1 || end.last === undefined) return undefined;
@@ -56,7 +56,7 @@ export class ListsAtClaim {
   }
 
   #has(list: JournalRead['list']): boolean {
-    if (this.#lists === undefined || this.#taken.has(list)) return false;
+    if (this.#lists === undefined || this.#isTaken[list]) return false;
     return list === 'journal' || this.#now - this.#claim.receivedAt <= WAIT_MAX_MS;
   }
 

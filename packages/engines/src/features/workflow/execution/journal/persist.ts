@@ -3,6 +3,7 @@
  * the run frees its slot in the worker.
  */
 import { reasonOf } from '@quorate/patterns/base';
+import { promiseOf } from '../../../../runtime/async/promise-of.ts';
 import { backoff, retry } from '../../../../runtime/async/retry.ts';
 import { DENIED_MS, isDenied, isOutage, isTooLarge, LARGE_BYTES } from '../../../../runtime/errors/classify.ts';
 import { isEngineError } from '../../../../runtime/errors/engine-error.ts';
@@ -33,9 +34,14 @@ export const isLasting = (error: unknown): boolean =>
  * Giving up sooner would not help: the next worker to claim the run would repeat the steps that have not been recorded.
  */
 export function persist<T>(run: Run, send: () => Promise<T>, sizeBytes: number = 0): Promise<T> {
+  // Nearly every request succeeds, so the retries are set up only after a failure.
+  return promiseOf(send).catch((error: unknown) => retryAfter(error, run, send, sizeBytes));
+}
+
+function retryAfter<T>(failure: unknown, run: Run, send: () => Promise<T>, sizeBytes: number): Promise<T> {
   const { context, name } = run.definition;
   let refusedAt: number | undefined;
-  return retry(context.env, send, {
+  return retry(context.env, (number) => (number === 1 ? Promise.reject(failure) : send()), {
     delayMs: (failures) => backoff(context.env, { baseMs: 50, capMs: 1000, jitter: { kind: 'equal' } })(failures),
     retryIf: (error) => {
       if (run.isOver || context.shutdown.closed.aborted || error instanceof Postponed) return false;

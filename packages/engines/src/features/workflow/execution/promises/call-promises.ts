@@ -10,7 +10,7 @@
  */
 import { EngineError } from '../../../../runtime/errors/engine-error.ts';
 import { promiseField } from './promise-field.ts';
-import { Link, type Origin } from './promise-link.ts';
+import { Link, NO_SOURCES, type Origin } from './promise-link.ts';
 import { canWrapRaces, currentRaces } from './race-watch.ts';
 import { isPlainPromise, observe } from './rejections.ts';
 
@@ -150,7 +150,8 @@ function attach<T>(promise: Promise<T>, link: Link): Promise<T> {
  * Starts to track how the workflow function uses `promise`, and reports each use to `origin`. Returns `promise`. If the
  * promise rejects, that never counts as an unhandled rejection.
  */
-export const follow = <T>(promise: Promise<T>, origin: Origin): Promise<T> => attach(promise, new Link([], origin));
+export const follow = <T>(promise: Promise<T>, origin: Origin): Promise<T> =>
+  attach(promise, new Link(NO_SOURCES, origin));
 
 /**
  * Starts to track a value that workflow code has put into a race, if it is a plain built-in promise. Returns `value`.

@@ -20,6 +20,8 @@ export interface Origin {
   cancel?(): void;
 }
 
+export const NO_SOURCES: readonly Link[] = [];
+
 /**
  * One promise in the graph of dependencies. Its sources are the promises from which it derives, as through `then()`.
  */
@@ -78,7 +80,7 @@ export class Link {
   }
 
   addUser(): void {
-    Link.#apply(this, () => this.#count(1));
+    this.#propagate(this.#count(1));
   }
 
   /** Tells the call from which this promise derives that the function has used the promise. */
@@ -92,22 +94,22 @@ export class Link {
   }
 
   lose(): void {
-    Link.#apply(this, () => {
-      this.#hasLost = true;
-    });
+    const wasAwaited = this.#isAwaited;
+    this.#hasLost = true;
+    this.#propagate(wasAwaited);
   }
 
   waitFor(next: Link): void {
     this.#next = next;
     next.adopters++;
-    Link.#apply(next, () => next.#count(this.#isAwaited ? 1 : 0));
+    next.#propagate(next.#count(this.#isAwaited ? 1 : 0));
   }
 
   readonly settle = (): void => {
-    Link.#apply(this, () => {
-      this.#isSettled = true;
-    });
-    this.#sources = [];
+    const wasAwaited = this.#isAwaited;
+    this.#isSettled = true;
+    this.#propagate(wasAwaited);
+    this.#sources = NO_SOURCES;
     this.#next = undefined;
     this.#origin?.settled?.();
   };
@@ -117,23 +119,28 @@ export class Link {
     for (const source of this.#sources) source.cancel();
   }
 
-  #count(by: number): void {
+  /** Changes the number of users, and returns whether the link was awaited before. */
+  #count(by: number): boolean {
+    const wasAwaited = this.#isAwaited;
     this.#users = (this.#users ?? 0) + by;
+    return wasAwaited;
   }
 
   /**
-   * Applies `change` to a link. If that alters whether the link is awaited, the links that it depends on are updated
-   * too. This uses no recursion, because a chain of `then()` can have any length.
+   * Call this after a change of the link. If that has altered whether it is awaited, the links that it depends on are
+   * updated too. This uses no recursion, because a chain of `then()` can have any length.
    */
-  static #apply(first: Link, change: () => void): void {
-    const changes: [Link, () => void][] = [[first, change]];
-    for (const [link, apply] of changes) {
-      const wasAwaited = link.#isAwaited;
-      apply();
-      if (link.#isAwaited === wasAwaited) continue;
-      if (!link.#isSettled) link.#origin?.setAwaited?.(!wasAwaited);
-      for (const each of link.#next === undefined ? link.#sources : [...link.#sources, link.#next])
-        changes.push([each, () => each.#count(wasAwaited ? -1 : 1)]);
-    }
+  #propagate(wasAwaited: boolean): void {
+    const counts: [link: Link, by: number][] = [];
+    this.#report(wasAwaited, counts);
+    for (const [link, by] of counts) link.#report(link.#count(by), counts);
+  }
+
+  #report(wasAwaited: boolean, counts: [link: Link, by: number][]): void {
+    if (this.#isAwaited === wasAwaited) return;
+    if (!this.#isSettled) this.#origin?.setAwaited?.(!wasAwaited);
+    const by = wasAwaited ? -1 : 1;
+    for (const source of this.#sources) counts.push([source, by]);
+    if (this.#next !== undefined) counts.push([this.#next, by]);
   }
 }

@@ -18,24 +18,33 @@ const NAMES = ['race', 'any', 'all'] as const;
 let context: AsyncLocalStorage<Races | undefined> | undefined;
 
 let wrapped: readonly { name: (typeof NAMES)[number]; original: unknown; wrapper: unknown }[] = [];
+let wereWritable = true;
+
+const isWritable = (name: string): boolean => Object.getOwnPropertyDescriptor(Promise, name)?.writable === true;
 
 export const currentRaces: Races = () => context?.getStore()?.();
 
 /** Whether the present async context is that of a workflow function, and not of one of its steps. */
 export const isWorkflowCode = (): boolean => context?.getStore() !== undefined;
 
-/**
- * Calls `run` in the async context of the workflow function that `races` belongs to. If `races` is undefined, `run`
- * does not count as workflow code.
- */
-export function withRaces<T>(races: Races | undefined, run: () => T): T {
+/** Calls `run` in the async context of the workflow function that `races` belongs to. */
+export function withRaces<T>(races: Races, run: () => T): T {
   const hooks = context === undefined ? globalThis.process?.getBuiltinModule?.('node:async_hooks') : undefined;
   context ??= hooks && new hooks.AsyncLocalStorage();
   return context === undefined ? run() : context.run(races, run);
 }
 
-export const canWrapRaces = (): boolean =>
-  NAMES.every((name) => Object.getOwnPropertyDescriptor(Promise, name)?.writable === true);
+/**
+ * Calls `run`, which does not count as workflow code. This changes the present async context, so the caller must have
+ * entered a copy of it, as `inThisAsyncContext` does.
+ */
+export function leavingWorkflowCode(run: () => void): void {
+  context?.enterWith(undefined);
+  run();
+}
+
+/** False if `Promise` is frozen. Overlapping turns share their wrappers, and therefore one check. */
+export const canWrapRaces = (): boolean => (wrapped.length > 0 ? wereWritable : NAMES.every(isWritable));
 
 /**
  * Wraps the combinators. When workflow code calls one of them, each element of its argument is first passed through
@@ -45,6 +54,7 @@ export function wrapRaces(follow: (member: unknown, isRace: boolean) => unknown)
   function* followAll(members: Iterable<unknown>, isRace: boolean): Iterable<unknown> {
     for (const member of members) yield follow(member, isRace);
   }
+  wereWritable = NAMES.every(isWritable);
   wrapped = NAMES.map((name) => {
     const apply = (original: typeof Promise.race, self: unknown, [members]: [Iterable<unknown>]): unknown =>
       Reflect.apply(original, self, [currentRaces() === undefined ? members : followAll(members, name !== 'all')]);

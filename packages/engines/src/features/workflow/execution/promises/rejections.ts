@@ -55,7 +55,12 @@ export class PromiseOwner {
     }
   }
 
-  rejected(promise: Promise<unknown>, error: unknown): void {
+  /** Adds a rejection handler. Its closure is made here, because the hook would allocate it for every promise. */
+  watch(promise: Promise<unknown>): void {
+    observe(promise, undefined, (error) => this.#rejected(promise, error));
+  }
+
+  #rejected(promise: Promise<unknown>, error: unknown): void {
     if (!handled.get(promise) && this.unhandled.size < REJECTIONS_MAX && !this.#isExpected(error))
       this.unhandled.set(promise, error);
   }
@@ -134,7 +139,7 @@ const HOOKS = {
     const owner = current;
     if (owner === undefined || isObserving) return;
     owners.set(promise, owner);
-    if (isPlainPromise(promise)) observe(promise, undefined, (error) => owner.rejected(promise, error));
+    if (isPlainPromise(promise)) owner.watch(promise);
     if (++created % PROMISES_PER_CHECK === 0 && !hasStackLeft()) {
       enable(UNTIL_NEXT_JOB);
       // An overflow inside a wrapper would leave the members of a combinator without a handler.

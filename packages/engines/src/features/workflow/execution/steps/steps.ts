@@ -2,43 +2,47 @@
 
 import { after } from '@quorate/env/async';
 import { Instant } from '@quorate/patterns/base';
-import { describeWorkflowCall, type WorkflowCallEvent, type WorkflowCallId } from '@quorate/patterns/workflow';
-import { retry } from '../../../../runtime/async/retry.ts';
+import {
+  describeWorkflowCall,
+  type WorkflowCallEvent,
+  type WorkflowCallId,
+  workflowCallKey,
+} from '@quorate/patterns/workflow';
 import { EngineError } from '../../../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../../../runtime/errors/error-details.ts';
 import type { Caller } from '../../../../runtime/handlers/caller.ts';
 import type { HandlerRun, Invoke } from '../../../../runtime/handlers/handlers.ts';
 import { awaitOutcome } from '../../../../runtime/handlers/outcome.ts';
 import type { StoredWork } from '../../../../runtime/handlers/work-hooks.ts';
-import { acquireTransactionSlot } from '../../../../runtime/limiter/transaction-slots.ts';
-import { callSynchronously } from '../../../../runtime/sync-stores.ts';
 import { Operation, type OperationCall } from '../../../../runtime/tracing/operation.ts';
 import { clampDuration } from '../../../../runtime/validation/arguments.ts';
 import { type CallEntry, keyOf, stepKeyOf, storable } from '../../storage/format/run.ts';
 import type { StepRequest, Task } from '../function/function-host.ts';
 import { CheckedChunks } from '../function/outgoing-values.ts';
 import type { RunProgress } from '../function/progress.ts';
-import { claimLost, type Journal, type Reservation } from '../journal/journal.ts';
+import type { Journal } from '../journal/journal.ts';
 import type { OutputWriter } from '../output/writer.ts';
-import { eventAfter, isConflict } from './step-failure.ts';
+import type { PendingWork } from '../pending-work.ts';
+import { eventAfter } from './step-failure.ts';
 import type { Admission, GatedRun, StepGate } from './step-gate.ts';
 import { recordStep } from './step-stats.ts';
+import { StepTransaction, type TransactionRun } from './step-transaction.ts';
+import { StepView } from './step-view.ts';
 
 const STEP = new Operation('workflow.step');
 
 const RUN_MAX_MS = 900_000;
-/** After this many conflicts in a row, a transaction waits before it is repeated. */
-const CONFLICTS_MAX = 10;
 /** After a workflow function has returned, its run waits at most this long for a cancelled step to stop. */
 const DETACHED_MS = 5000;
 
 /** The state and methods of a run that a `StepAttempt` uses. */
-export interface StepRun extends GatedRun {
+export interface StepRun extends GatedRun, TransactionRun {
   readonly journal: Pick<Journal, 'records' | 'epochOf'>;
   readonly caller: Caller;
   readonly gate: StepGate;
   readonly output: OutputWriter;
   readonly progress: RunProgress;
+  readonly work: PendingWork;
   /**
    * Returns the writer of the run's output. If this claim has no writer yet, it creates one only if `isNeeded` is set.
    */
@@ -52,11 +56,6 @@ export interface StepRun extends GatedRun {
    * call does not wait for it.
    */
   leave(call: WorkflowCallId): void;
-  /**
-   * Waits until the journal has everything that happened earlier, and then reserves its next position for a
-   * transaction.
-   */
-  reserve(call: WorkflowCallId): Promise<Reservation>;
 }
 
 /**
@@ -68,9 +67,12 @@ export interface StepRun extends GatedRun {
  */
 type Interruption = 'timeout' | 'cancelled' | 'stopped';
 
+type Ending = { readonly value: unknown } | { readonly error: unknown };
+
 export class StepAttempt implements HandlerRun {
   readonly feature = 'workflow';
   readonly asyncContext = 'current';
+  readonly callKey: string;
   readonly #run: StepRun;
   readonly #task: Task;
   readonly #request: StepRequest;
@@ -79,13 +81,16 @@ export class StepAttempt implements HandlerRun {
   #interruption: { readonly kind: Interruption; readonly reason: unknown } | undefined;
   /** Created on demand, because an `AbortController` costs more than a trivial step. */
   #controller: AbortController | undefined;
-  /**
-   * The journal position reserved for the result of a `wf.transaction()`. It is held from just before the transaction
-   * writes its result until it is known whether the transaction has committed.
-   */
-  #reservation: Reservation | undefined;
-  /** Starts a timer that fails the attempt after `ms`, whatever its callback does. Set only while the callback runs. */
-  #limit: ((ms: number, errorOf: () => unknown) => void) | undefined;
+  #transaction: StepTransaction | undefined;
+  /** The timer for `runMaxMs`. Set only while the callback runs. */
+  #timer: Disposable | undefined;
+  #detachTimer: Disposable | undefined;
+  /** Set if the attempt is traced. The trace ends before the outcome is reported. */
+  #endTrace: ((ending: Ending) => void) | undefined;
+  #admission: Admission | undefined;
+  /** The writer of the run's output, if the claim had one when the attempt began. */
+  #output: OutputWriter | undefined;
+  #key: string | undefined;
   #hasEnded = false;
   #isAnnounced = false;
   #hasLostPermit = false;
@@ -93,6 +98,7 @@ export class StepAttempt implements HandlerRun {
   #chunks: CheckedChunks | undefined;
 
   constructor(run: StepRun, task: Task, request: StepRequest) {
+    this.callKey = workflowCallKey(request.call);
     this.#run = run;
     this.#task = task;
     this.#request = request;
@@ -116,7 +122,9 @@ export class StepAttempt implements HandlerRun {
 
   /** Ends this cancelled attempt within `DETACHED_MS`, even if its callback ignores the abort signal. */
   detach(): void {
-    this.#limit?.(DETACHED_MS, () => this.#interruption!.reason);
+    if (this.#timer === undefined) return;
+    const { env } = this.#run.definition.context;
+    this.#detachTimer ??= after(env, DETACHED_MS, () => this.#settle({ error: this.#interruption!.reason }));
   }
 
   /**
@@ -131,39 +139,73 @@ export class StepAttempt implements HandlerRun {
   }
 
   /**
-   * Runs the attempt, and reports its outcome to the run. There is no outcome if a limit refuses the attempt, or if the
-   * attempt fails after a `stopped` interruption. Rejects only if the journal cannot be written.
+   * Runs the attempt in the async context of its call, and reports its outcome to the run. There is no outcome if a
+   * limit refuses the attempt, or if the attempt fails after a `stopped` interruption.
+   *
+   * The phases call each other instead of being awaited, so an attempt creates a promise only where it must wait.
    */
-  async run(): Promise<void> {
-    const { call, attempt, deferredMs } = this.#request;
+  start(): void {
+    this.#run.work.addStep(this);
+    this.#task.inContext!(() => {
+      const { call, attempt, deferredMs } = this.#request;
+      const isRetry = call.type === 'step' && (attempt > 1 || deferredMs > 0);
+      const limits = this.#isCompensation ? undefined : this.#task.limits;
+      this.#output = this.#run.outputIf(isRetry);
+      if (isRetry || limits !== undefined) this.#prepare(isRetry, limits).catch((error) => this.#end({ error }));
+      else this.#begin();
+    });
+  }
+
+  async #prepare(isRetry: boolean, limits: Task['limits']): Promise<void> {
     // A retry loads the run's output first, because it must replace any chunks that an earlier attempt has emitted.
-    const isRetry = call.type === 'step' && (attempt > 1 || deferredMs > 0);
-    const output = this.#run.outputIf(isRetry);
-    if (isRetry) await output!.load();
-    const limits = this.#isCompensation ? undefined : this.#task.limits;
-    const admission = limits && (await this.#run.gate.admit(limits, this.#request));
-    if (limits !== undefined && admission === undefined) return;
-    if (admission !== undefined) this.#watch(admission);
+    if (isRetry) await this.#output!.load();
+    if (limits === undefined) return this.#begin();
+    this.#admission = await this.#run.gate.admit(limits, this.#request);
+    if (this.#admission === undefined) return this.#end();
+    this.#watch(this.#admission);
+    if (this.#admission.error === undefined) this.#begin();
+    else this.#conclude({ error: this.#admission.error });
+  }
+
+  #begin(): void {
+    if (STEP.isObserved) this.#traced();
+    else this.#timed();
+  }
+
+  /** Reports how the attempt has ended, once its chunks are durable. */
+  #conclude(ending: Ending): void {
+    this.#hasEnded = true;
     try {
-      const attempted = admission?.error === undefined ? this.#timed() : Promise.reject(admission.error);
-      const ending = await attempted.then(
-        (value) => ({ value }),
-        (error: unknown) => ({ error }),
-      );
-      this.#hasEnded = true;
-      admission?.end();
-      if (this.#hasEmitted) await this.#run.output.written;
-      else if (output !== undefined) await output.supersede(call);
-      const reservation = this.#reservation;
-      if ('value' in ending) recordStep(this.#run, this.#request, this.#tookMs);
-      if ('value' in ending)
-        await (reservation ? reservation.confirm() : this.#run.attempted(this.#done(ending.value)));
-      else if (this.#interruption?.kind === 'stopped' && reservation?.isUsed !== true) this.#stopped();
-      else if (reservation !== undefined) await reservation.resolve(this.#failure(ending.error));
-      else this.#run.attempted(this.#failure(ending.error));
-    } finally {
-      this.#reservation?.end();
+      this.#admission?.end();
+      const written = this.#hasEmitted ? this.#run.output.written : this.#output?.supersede(this.#request.call);
+      const reported = written === undefined ? this.#report(ending) : written.then(() => this.#report(ending));
+      if (reported === undefined) this.#end();
+      else
+        reported.then(
+          () => this.#end(),
+          (error: unknown) => this.#end({ error }),
+        );
+    } catch (error) {
+      this.#end({ error });
     }
+  }
+
+  /** Returns a promise only if a transaction has failed, and the journal must show whether it has committed. */
+  #report(ending: Ending): Promise<void> | undefined {
+    const reservation = this.#transaction?.reservation;
+    if ('value' in ending) {
+      recordStep(this.#run, this.#request, this.#tookMs);
+      if (reservation === undefined) this.#run.attempted(this.#done(ending.value));
+      else reservation.confirm();
+    } else if (this.#interruption?.kind === 'stopped' && reservation?.isUsed !== true) this.#stopped();
+    else if (reservation !== undefined) return reservation.resolve(this.#failure(ending.error));
+    else this.#run.attempted(this.#failure(ending.error));
+    return undefined;
+  }
+
+  #end(failure?: { readonly error: unknown }): void {
+    this.#transaction?.reservation?.end();
+    this.#run.work.endStep(this, failure);
   }
 
   /** Stops the attempt if its semaphore permit is lost, because another step may then get that permit. */
@@ -197,47 +239,57 @@ export class StepAttempt implements HandlerRun {
     return `${describeWorkflowCall(this.#request.call)} of workflow ${this.name}`;
   }
 
-  get #signal(): AbortSignal {
+  get signal(): AbortSignal {
     this.#controller ??= new AbortController();
     if (this.#interruption !== undefined) this.#controller.abort(this.#interruption.reason);
     return this.#controller.signal;
   }
 
-  #timed(): Promise<unknown> {
-    const { context } = this.#run.definition;
-    const work = (): Promise<unknown> =>
-      new Promise((resolve, reject) => {
-        const timers: Disposable[] = [];
-        this.#limit = (ms, errorOf) => {
-          timers.push(after(context.env, ms, () => onEnd(reject, errorOf())));
-        };
-        const onEnd = (settle: (value: unknown) => void, value: unknown): void => {
-          this.#limit = undefined;
-          for (const timer of timers.splice(0)) timer[Symbol.dispose]();
-          settle(value);
-        };
-        this.#limit(this.#runMaxMs, () => this.#timeOut());
-        Promise.resolve(context.handlers.run(this, (invoke) => this.#perform(invoke))).then(
-          (value) => onEnd(resolve, value),
-          (error: unknown) => onEnd(reject, error),
-        );
-      });
-    if (!STEP.isObserved) return work();
+  /** The idempotency key. */
+  get key(): string {
+    this.#key ??= stepKeyOf(this.name, this.#run.data, this.#request.call, this.#epoch);
+    return this.#key;
+  }
+
+  #traced(): void {
     const { call, attempt } = this.#request;
     const traced: OperationCall<'workflow.step'> = {
-      engine: context.backend.name,
+      engine: this.#run.definition.context.backend.name,
       name: this.name,
       id: this.#run.id,
       step: call.name,
       type: call.type,
       attempt,
     };
-    return STEP.trace(traced, () =>
-      work().catch((error: unknown) => {
-        if (this.#interruption !== undefined && this.#interruption.kind !== 'timeout') traced.isInterrupted = true;
-        throw error;
-      }),
+    const work = async (): Promise<unknown> => {
+      const ending = await new Promise<Ending>((resolve) => {
+        this.#endTrace = resolve;
+        this.#timed();
+      });
+      if ('value' in ending) return ending.value;
+      if (this.#interruption !== undefined && this.#interruption.kind !== 'timeout') traced.isInterrupted = true;
+      throw ending.error;
+    };
+    STEP.trace(traced, work).then(
+      (value) => this.#conclude({ value }),
+      (error: unknown) => this.#conclude({ error }),
     );
+  }
+
+  #timed(): void {
+    const { env, handlers } = this.#run.definition.context;
+    this.#timer = after(env, this.#runMaxMs, () => this.#settle({ error: this.#timeOut() }));
+    void handlers.run(this, (invoke) => this.#perform(invoke));
+  }
+
+  /** Takes the end of the callback or of its time. Only the first counts. */
+  #settle(ending: Ending): void {
+    if (this.#timer === undefined) return;
+    this.#timer[Symbol.dispose]();
+    this.#detachTimer?.[Symbol.dispose]();
+    this.#timer = undefined;
+    if (this.#endTrace === undefined) this.#conclude(ending);
+    else this.#endTrace(ending);
   }
 
   #timeOut(): EngineError {
@@ -247,21 +299,47 @@ export class StepAttempt implements HandlerRun {
     return error;
   }
 
-  async #perform(invoke: Invoke): Promise<unknown> {
-    // If the claim has expired, another worker may already have run and recorded this step.
-    this.#run.checkClaim();
-    if (this.#interruption !== undefined) throw this.#interruption.reason;
+  #perform(invoke: Invoke): void {
+    try {
+      // If the claim has expired, another worker may already have run and recorded this step.
+      this.#run.checkClaim();
+      if (this.#interruption !== undefined) throw this.#interruption.reason;
+      // Skip the `around` hook for a step that only sends the reply to a workflow request: it runs no application code.
+      const result = invoke(this.#task.type === 'reply' ? undefined : () => this.#describe(), () => this.#call());
+      if (typeof result !== 'object' || result === null) this.#returned(result);
+      else
+        (result as Promise<unknown>).then(
+          (value) => this.#returned(value),
+          (error: unknown) => this.#settle({ error }),
+        );
+    } catch (error) {
+      this.#settle({ error });
+    }
+  }
+
+  /** Calls the callback. Returns its result if that is a primitive, and otherwise a promise of it. */
+  #call(): unknown {
     const callback = (this.#isCompensation ? this.#task.compensate : this.#task.work)!;
-    // Skip the `around` hook for a step that only sends the reply to a workflow request: it runs no application code.
-    const describe = this.#task.type === 'reply' ? undefined : () => this.#describe();
-    if (this.#task.type === 'transaction') return invoke(describe, () => this.#transact(callback));
-    return this.#checked(
-      await invoke(describe, async () => {
-        const result = await awaitOutcome(this.#run.definition.context.env, 'the step', await callback(this.#view()));
-        if (this.#chunks !== undefined) await this.#chunks.drain();
-        return result;
-      }),
-    );
+    if (this.#task.type === 'transaction') return this.#transact(callback);
+    const result = callback(this.#view());
+    const isPrimitive = result === null || (typeof result !== 'object' && typeof result !== 'function');
+    return isPrimitive && this.#chunks === undefined ? result : this.#awaited(result);
+  }
+
+  async #awaited(result: unknown): Promise<unknown> {
+    const outcome = awaitOutcome(this.#run.definition.context.env, 'the step', await result);
+    if (this.#chunks === undefined) return outcome;
+    const value = await outcome;
+    await this.#chunks.drain();
+    return value;
+  }
+
+  #returned(result: unknown): void {
+    try {
+      this.#settle({ value: this.#checked(result) });
+    } catch (error) {
+      this.#settle({ error });
+    }
   }
 
   #describe(): StoredWork {
@@ -272,31 +350,17 @@ export class StepAttempt implements HandlerRun {
 
   #view(): object {
     const { call, attempt, result } = this.#request;
-    const { data } = this.#run;
-    const signal = (): AbortSignal => this.#signal;
-    const epoch = this.#epoch;
-    // The key is computed on demand, because a hash costs more than a trivial step, and most steps never read it.
-    let hashed: string | undefined;
-    const key = (): string => (hashed ??= stepKeyOf(this.name, data, call, epoch));
-    return {
-      attempt,
-      get key() {
-        return key();
-      },
-      emit: call.type === 'step' ? this.#emitter(key) : undefined,
-      ...(this.#isCompensation && { undoes: this.#undone, result: storable('the result', result) }),
-      get signal() {
-        return signal();
-      },
-    };
+    const view = new StepView(this, attempt, call.type === 'step' ? this.#emitter() : undefined);
+    if (!this.#isCompensation) return view;
+    return Object.assign(view, { undoes: this.#undone, result: storable('the result', result) });
   }
 
-  #emitter(key: () => string): (value: unknown) => void {
+  #emitter(): (value: unknown) => void {
     let emit: ((value: unknown) => void) | undefined;
     const store = (value: unknown): void => {
       if (this.#hasEnded || this.#run.isOver) return;
       this.#hasEmitted = true;
-      emit ??= this.#run.output.open({ call: this.#request.call, key: key(), attempt: this.#request.attempt });
+      emit ??= this.#run.output.open({ call: this.#request.call, key: this.key, attempt: this.#request.attempt });
       emit(value);
     };
     const { output } = this.#run.definition;
@@ -327,75 +391,26 @@ export class StepAttempt implements HandlerRun {
   #checked(result: unknown): unknown {
     if (result === undefined) return undefined;
     if (this.#isCompensation) return undefined;
-    return storable(`the result of ${this.#description}`, result);
+    try {
+      return storable('the result', result);
+    } catch {
+      // Only an error needs the description, which costs more than the copy of a small result.
+      return storable(`the result of ${this.#description}`, result);
+    }
   }
 
-  async #transact(work: (tx: unknown, view: object) => unknown): Promise<void> {
-    const { definition, store, journal, ttlMs } = this.#run;
-    const { env, backend } = definition.context;
-    const { transactions, syncTransactions } = backend;
-    if (syncTransactions !== undefined) {
-      const reservation = await this.#reserve();
-      return syncTransactions.run((tx) => {
-        const result = callSynchronously('the callback of wf.transaction()', work, tx, this.#view());
-        const write = reservation.writeOf(this.#done(this.#checked(result)));
-        if (!syncTransactions.within(tx).queues.append(store.queue, write)) throw claimLost();
-      }, this.#signal);
-    }
-    using slot = await acquireTransactionSlot(env, backend.meters?.pool, Instant.add(this.#startedAt, this.#runMaxMs));
-    if (slot === undefined)
-      throw new EngineError('timed-out', 'no connection became free for the transaction', { reason: 'overloaded' });
-    if (this.#interruption !== undefined) throw this.#interruption.reason;
-    const attempt = async (tx: unknown, recordsBefore: number): Promise<void> => {
-      const value = this.#checked(
-        await slot.run(async () =>
-          awaitOutcome(this.#run.definition.context.env, 'the step', await work(tx, this.#view())),
-        ),
-      );
-      const write = (await this.#reserve()).writeOf(this.#done(value));
-      if (await store.port.appendWithin!(tx, store.queue, write, ttlMs)) return;
-      if (journal.records === recordsBefore) throw claimLost();
-      // The journal or the inbox has grown since the transaction began. At `repeatable read`, its snapshot lacks the
-      // new records, so the store refuses the write. Report a conflict, so that the transaction is retried.
-      const message = 'the run has changed since the transaction began';
-      throw new EngineError('unavailable', message, { reason: 'serialization-failure', outcome: 'not-applied' });
-    };
-    const send = async (number: number): Promise<void> => {
-      await this.#run.prepareTransaction(number > 1);
-      const { records } = journal;
-      await transactions!.run((tx) => attempt(tx, records));
-    };
-    await retry(env, send, {
-      delayMs: 0,
-      retryIf: (error, count) => this.#repeats(error, count),
+  #transact(work: NonNullable<Task['work']>): Promise<void> {
+    this.#transaction = new StepTransaction(this.#run, {
+      call: this.#request.call,
+      deadline: Instant.add(this.#startedAt, this.#runMaxMs),
+      work: (tx) => work(tx, this.#view()),
+      checked: (result) => this.#checked(result),
+      entryOf: (value) => this.#done(value),
+      signal: () => this.signal,
+      interruption: () => this.#interruption,
+      hasEnded: () => this.#hasEnded,
     });
-  }
-
-  /**
-   * Whether to retry a failed transaction immediately, because `error` is a conflict with a concurrent write. If so,
-   * this method also releases the journal position that the transaction had reserved. At `repeatable read`, even a
-   * signal sent to the run during the transaction can cause a conflict.
-   */
-  #repeats(error: unknown, conflicts: number): boolean {
-    if (this.#interruption !== undefined || conflicts > CONFLICTS_MAX || !isConflict(this.#run.definition, error))
-      return false;
-    this.#reservation?.end();
-    this.#reservation = undefined;
-    return true;
-  }
-
-  async #reserve(): Promise<Reservation> {
-    // A transaction's callback can keep running after its attempt has timed out. It must not reserve a journal position
-    // in that case, because the run may have been suspended meanwhile.
-    if (this.#hasEnded) throw this.#interruption!.reason;
-    const reservation = await this.#run.reserve(this.#request.call);
-    if (this.#hasEnded) {
-      // The attempt has timed out, and its failure has been recorded.
-      reservation.end();
-      throw this.#interruption!.reason;
-    }
-    this.#reservation = reservation;
-    return reservation;
+    return this.#transaction.run();
   }
 
   #entry(event: WorkflowCallEvent<ErrorDetails>): CallEntry {

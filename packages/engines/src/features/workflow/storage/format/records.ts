@@ -38,5 +38,10 @@ export function unpackItem<T extends Item>(values: Values, stored: T, reading: R
 export const itemText = (values: Values, item: Entry | Note | Message): string =>
   JSON.stringify(packItem(values, item));
 
-export const itemsIn = <T extends Entry | Note | Message>(values: Values, record: string, reading: Reading): T[] =>
-  (JSON.parse(record) as T[]).map((item) => unpackItem(values, item, reading));
+export function itemsIn<T extends Entry | Note | Message>(values: Values, record: string, reading: Reading): T[] {
+  const items = JSON.parse(record) as T[];
+  // The name of a packed field begins with `$`. Most records have none.
+  if (record.includes('"$'))
+    for (const [index, item] of items.entries()) items[index] = unpackItem(values, item, reading);
+  return items;
+}
