@@ -324,7 +324,7 @@ export const CHECKS: Readonly<Record<CheckName, Check>> = {
         instance.link = 'cut';
         await trial.sleep(1.1 * TTL_MS);
       }
-      // The first turn of a suspect ends after a fifth of its `ttlMs`. These features already isolate it, for longer.
+      // The first time slice of a suspect ends after a fifth of its `ttlMs`. These features isolate it for longer.
       const handlerMs = ['sagas', 'cron jobs'].includes(trial.feature.name) ? 1.5 * TTL_MS : TTL_MS / 20;
       const events: string[] = [];
       await startBoth(trial.instance({ env: copyOf(trial.env) }), async () => {

@@ -139,7 +139,7 @@ export interface LeaseStore {
   /** Returns the current token of one lease. Implement it if `held` would have to scan many others. */
   holder?(name: string): Promise<bigint | undefined>;
   /**
-   * Yields when `name` may be free; with a wait queue, when it is the turn of `attempt`. Notifications are hints and
+   * Yields when `name` may be free; with a wait queue, when `attempt` is next. Notifications are hints and
    * may be late, missing or spurious. Without this method, waiters poll.
    */
   released?(name: string, signal: AbortSignal, attempt?: string): AsyncIterable<void>;

@@ -67,7 +67,7 @@ export interface NewQueueJob {
    *
    * With 1, jobs get the slot in the order in which they were added, even if they are delayed, and keep it until they
    * finish. With more, the due jobs get slots by priority, and give them up for a `retry`. A job that gets a slot goes
-   * behind the waiting jobs of its priority, so that keys take turns.
+   * behind the waiting jobs of its priority, so that keys alternate.
    */
   readonly keyConcurrentMax: number;
   /** The job is not added if one with this value exists and has never been claimed or cancelled. */

@@ -58,7 +58,7 @@ export interface JobValues {
   readonly result?: string | null | undefined;
 }
 
-export const turnPrefix = (turn: 'line' | 'slot', key: string): string => `${turn}/${encodeURIComponent(key)}/`;
+export const keyStatePrefix = (state: 'line' | 'slot', key: string): string => `${state}/${encodeURIComponent(key)}/`;
 /** Encodes a job's key as hexadecimal digits, an encoding that SQLite's migration can also produce in SQL. */
 const keyDigits = (key: string): string => new TextEncoder().encode(key).toHex();
 export const idlePrefix = (key: string): string => `idle/${keyDigits(key)}/`;
@@ -84,7 +84,7 @@ export function indexKeys(job: Job): Record<JobIndex, string | undefined> {
   const { stage, turn, key, dedupe } = job;
   return {
     stage: `${stage}/${stageOrder(job)}`,
-    turn: isIdle(job) ? idlePrefix(key!) + job.seq : turn && turnPrefix(turn, key!) + lineOrder(job),
+    turn: isIdle(job) ? idlePrefix(key!) + job.seq : turn && keyStatePrefix(turn, key!) + lineOrder(job),
     dedupe:
       stage === 'dead' && key !== undefined
         ? deadPrefix(key) + job.seq

@@ -29,7 +29,7 @@ export interface Job {
   readonly key?: string | undefined;
   /** The number of slots of its key. */
   readonly limit: number;
-  /** `line` if the job waits for a slot of its key, and `slot` if it has one. */
+  /** The key state: `line` if the job waits for a slot of its key, and `slot` if it has one. */
   readonly turn?: 'line' | 'slot' | undefined;
   readonly dedupe?: string | undefined;
   readonly claim?: string | undefined;

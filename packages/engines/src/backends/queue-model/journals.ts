@@ -12,7 +12,7 @@ import type {
 import { type InboxState, inboxResultOf, isStored } from '../support/queues/inbox-results.ts';
 import { pageOf } from '../support/queues/journal-pages.ts';
 import type { Job } from './job.ts';
-import { rangeOf, turnPrefix } from './job-table.ts';
+import { keyStatePrefix, rangeOf } from './job-table.ts';
 import type { QueueModel } from './queue-model.ts';
 import { type Moment, reopened, scheduled } from './transitions.ts';
 
@@ -109,7 +109,7 @@ export function post(model: QueueModel, write: InboxWrite, condition?: JobCondit
 
 export const jobsOfKey = ({ table }: QueueModel, key: string, limit: number): string[] =>
   (['slot', 'line'] as const)
-    .flatMap((turn) => table.scan(rangeOf('turn', turnPrefix(turn, key)), limit))
+    .flatMap((state) => table.scan(rangeOf('turn', keyStatePrefix(state, key)), limit))
     .slice(0, limit)
     .map(({ id }) => id);
 

@@ -28,7 +28,7 @@ import { ENDED_STATES, hasEnded, isFinished, retentionOf } from '../support/queu
 import { admit, idsToAdmit } from './admission.ts';
 import { isMet } from './condition.ts';
 import { hex, type Job } from './job.ts';
-import { dedupePrefix, type JobValues, rangeOf, turnPrefix } from './job-table.ts';
+import { dedupePrefix, type JobValues, keyStatePrefix, rangeOf } from './job-table.ts';
 import { dueBy, fitting, inStage, QueueReader } from './reading.ts';
 import * as transitions from './transitions.ts';
 
@@ -177,8 +177,8 @@ export class QueueModel extends QueueReader {
   /** Gives the free slots of each key that has changed to the next jobs in its line. */
   assignSlots(): void {
     for (const key of this.#touchedKeys) {
-      const line = rangeOf('turn', turnPrefix('line', key));
-      for (let used = this.table.count(rangeOf('turn', turnPrefix('slot', key)), UNLIMITED); ; used++) {
+      const line = rangeOf('turn', keyStatePrefix('line', key));
+      for (let used = this.table.count(rangeOf('turn', keyStatePrefix('slot', key)), UNLIMITED); ; used++) {
         const [next] = this.table.scan(line, 1);
         if (next === undefined || used >= next.limit) break;
         this.save(next, transitions.givenSlot(next, this.moment()));

@@ -23,9 +23,9 @@ import {
   indexKeys,
   type JobRange,
   type JobTable,
+  keyStatePrefix,
   rangeOf,
   stageOrder,
-  turnPrefix,
 } from './job-table.ts';
 
 const CURSOR = /^([a-z]+)\/(v?[\da-f]+)$/;
@@ -140,7 +140,7 @@ export class QueueReader {
   listKey(key: string, limit: number, cursor?: string): KeyedJobs {
     const [, first, after = ''] = cursor === undefined ? ['', '0'] : (KEY_CURSOR.exec(cursor) ?? []);
     if (first === undefined) throw invalidCursor(cursor);
-    const prefixes = [idlePrefix(key), turnPrefix('line', key), turnPrefix('slot', key)];
+    const prefixes = [idlePrefix(key), keyStatePrefix('line', key), keyStatePrefix('slot', key)];
     const ids: string[] = [];
     for (let part = Number(first); part < prefixes.length; part++) {
       const prefix = prefixes[part]!;

@@ -11,8 +11,8 @@ export interface Keys {
   readonly index: string;
   /** When each record expires. */
   readonly expiry: string;
-  /** The pub/sub channel that tells a waiter that it is its turn. */
-  readonly turns: string;
+  /** The pub/sub channel that tells a waiter that a lease is being handed over to it. */
+  readonly handovers: string;
   lease(name: string): string;
   waiting(name: string): string;
   log(name: string): string;
@@ -37,7 +37,7 @@ export function keysIn(prefix: string): Keys {
     values: `${tag}:values`,
     index: `${tag}:index`,
     expiry: `${tag}:expiry`,
-    turns: `${tag}:turns`,
+    handovers: `${tag}:turns`,
     lease: (name) => `${tag}:lease:${name}`,
     waiting: (name) => `${tag}:waiting:${name}`,
     log: (name) => `${tag}:log:${name}`,

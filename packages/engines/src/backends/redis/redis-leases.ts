@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { allHeld } from '../../ports/all-held.ts';
 import type { AcquireRequest, AcquireResult, HeldLease, LeaseStore } from '../../ports/backend.ts';
 import { Awaited } from '../support/leases/contended-leases.ts';
-import { type ReleaseSubscription, TURN_MISSED_MS, TURN_MS } from '../support/leases/release-subscription.ts';
+import { HANDOVER_MISSED_MS, HANDOVER_MS, type ReleaseSubscription } from '../support/leases/release-subscription.ts';
 import type { RunFor } from './client.ts';
 import type { Keys } from './keys.ts';
 import { scriptOf } from './script.ts';
@@ -13,7 +13,7 @@ export const NEXT_TOKEN: string = readFileSync(new URL('./lua/leases/next-token.
 
 const ACQUIRE = scriptOf(
   NEXT_TOKEN,
-  { TURN_MISSED_MS },
+  { HANDOVER_MISSED_MS },
   readFileSync(new URL('./lua/leases/acquire.lua', import.meta.url), 'utf8'),
 );
 
@@ -21,7 +21,7 @@ const RENEW = scriptOf(readFileSync(new URL('./lua/leases/renew.lua', import.met
 
 const RELEASE = scriptOf(
   NEXT_TOKEN,
-  { TURN_MS },
+  { HANDOVER_MS },
   readFileSync(new URL('./lua/leases/release.lua', import.meta.url), 'utf8'),
 );
 
@@ -39,21 +39,21 @@ export class RedisLeases implements LeaseStore {
   readonly #hadWaiters = new Awaited();
   /** Attempts that have been refused and are waiting. */
   readonly #standing = new Awaited();
-  readonly #turns: ReleaseSubscription | undefined;
+  readonly #handovers: ReleaseSubscription | undefined;
   readonly released?: NonNullable<LeaseStore['released']>;
 
-  constructor(runFor: RunFor, keys: Keys, turns?: ReleaseSubscription) {
+  constructor(runFor: RunFor, keys: Keys, handovers?: ReleaseSubscription) {
     this.#runFor = runFor;
     this.#keys = keys;
-    this.#turns = turns;
-    if (turns !== undefined) this.released = (_name, signal, attempt) => turns.of(attempt!, signal);
+    this.#handovers = handovers;
+    if (handovers !== undefined) this.released = (_name, signal, attempt) => handovers.of(attempt!, signal);
   }
 
   acquire(request: AcquireRequest): Promise<AcquireResult> {
     const { name, attempt, ttlMs, waits, isNewWork } = request;
     const keys = [this.#keys.lease(name), this.#keys.last, this.#keys.waiting(name)];
-    const willNotify = this.#turns !== undefined;
-    const willHear = waits && this.#turns?.isLive === true;
+    const willNotify = this.#handovers !== undefined;
+    const willHear = waits && this.#handovers?.isLive === true;
     const mode = waits ? (willNotify ? 'told' : 'asks') : '';
     const args = [attempt, whole(ttlMs), mode, isNewWork ? '' : '1'];
     return this.#runFor(name)(ACQUIRE, keys, args).then((answer) => this.#resultOf(request, answer, willHear));
@@ -61,11 +61,11 @@ export class RedisLeases implements LeaseStore {
 
   #resultOf({ attempt, waits }: AcquireRequest, answer: unknown, willHear: boolean): AcquireResult {
     const [token, leftMs, holder, joined] = Array.isArray(answer) ? answer : [answer];
-    if (Number(joined) === 1 && this.#standing.has(attempt)) this.#turns?.missed();
+    if (Number(joined) === 1 && this.#standing.has(attempt)) this.#handovers?.missed();
     this.#standing.set(attempt, waits && token === null);
     if (token !== null) return { kind: 'taken', token: BigInt(String(token)) };
     // A caller that does not wait gets the whole remaining time, which the cache relies on.
-    const mostMs = waits && this.#turns !== undefined ? this.#turns.pauseMaxMs : Number.POSITIVE_INFINITY;
+    const mostMs = waits && this.#handovers !== undefined ? this.#handovers.pauseMaxMs : Number.POSITIVE_INFINITY;
     const retryAfterMs = Math.min(Math.max(0, Number(leftMs)), mostMs);
     return { kind: 'busy', retryAfterMs, holder: BigInt(String(holder)), willNotify: willHear };
   }
@@ -77,7 +77,7 @@ export class RedisLeases implements LeaseStore {
   release(name: string, attempt: string): Promise<boolean> {
     this.#standing.set(attempt, false);
     const keys = [this.#keys.lease(name), this.#keys.waiting(name), this.#keys.last];
-    return this.#runFor(name)(RELEASE, keys, [attempt, this.#keys.turns]).then((released) => {
+    return this.#runFor(name)(RELEASE, keys, [attempt, this.#keys.handovers]).then((released) => {
       this.#hadWaiters.set(name, Number(released) === 2);
       return Number(released) > 0;
     });

@@ -44,7 +44,7 @@ import { ServerChecks } from './server-checks.ts';
 import { RedisSharing } from './sharing/redis-sharing.ts';
 import { SHARING } from './sharing/signatures.ts';
 import { RedisStreams } from './streams/streams.ts';
-import { type RedisSubscriber, turnsOn } from './subscriber.ts';
+import { type RedisSubscriber, subscriptionOn } from './subscriber.ts';
 
 const OPTIONS: Names<RedisOptions> = {
   prefix: true,
@@ -136,7 +136,7 @@ export class RedisBackend implements Backend {
     const write = withSweepWhenFull(run, keys);
     const writeEvictable = withSweepWhenFull(checks.allowing('cache').before(ask), keys);
     const writeFor = (name: string): Run => (name.startsWith(CACHE_NAMES) ? writeEvictable : write);
-    this.leases = new RedisLeases(writeFor, keys, subscriber && turnsOn(subscriber, keys.turns));
+    this.leases = new RedisLeases(writeFor, keys, subscriber && subscriptionOn(subscriber, keys.handovers));
     this.records = new RedisRecords(writeFor, keys, draw);
     this.logs = new RedisLogs(write, keys, draw);
     this.actors = new RedisActors(run, prefix);

@@ -1,4 +1,4 @@
-/** Subscriber connections, which tell lock waiters that it is their turn. They are recognised by their shape. */
+/** Subscriber connections, which tell lock waiters of handovers. They are recognised by their shape. */
 
 import { type EventEmitter, errorMonitor } from 'node:events';
 import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
@@ -106,13 +106,13 @@ export function subscribeWith(subscriber: IoredisSubscriber, channel: string): P
 
 const HANDSHAKE_ENDS = ['ready', 'close', 'end'];
 
-export function turnsOn(subscriber: RedisSubscriber, channel: string): ReleaseSubscription {
+export function subscriptionOn(subscriber: RedisSubscriber, channel: string): ReleaseSubscription {
   const subscribe = subscribeBy(subscriber, channel);
   const all = stateOf(subscriber, SubscriberState).subscriptions;
-  const turns = all.getOrInsertComputed(channel, () => new ReleaseSubscription(subscribe));
+  const subscription = all.getOrInsertComputed(channel, () => new ReleaseSubscription(subscribe));
   // The application may have closed and reopened the connection since.
-  turns.resubscribe();
-  return turns;
+  subscription.resubscribe();
+  return subscription;
 }
 
 /** Both clients resubscribe by themselves after a reconnect. */

@@ -103,7 +103,7 @@ export class JobScheduler<Tx> {
   readonly #job: JobDefinition<Tx>;
   readonly #group: JobGroup;
   /** From `Suspects.enter`. It is held from before the claim of a run until its result is recorded. */
-  #turn: Disposable | undefined;
+  #permission: Disposable | undefined;
   #state: State<Tx>;
   /** Aborted by `wake()`, and replaced at the start of each pass. */
   #wake = new AbortController();
@@ -250,7 +250,13 @@ export class JobScheduler<Tx> {
         // Only the lease proves that the run has lost its instance. If no attempt is left, no handler will run.
         const crashes = crashesOf(due.snapshot.record);
         if (crashes < job.rules.attemptsMax)
-          this.#turn = await suspects.enter(crashes, job.settings.ttlMs, job.stopped, shutdown.draining, held.signal);
+          this.#permission = await suspects.enter(
+            crashes,
+            job.settings.ttlMs,
+            job.stopped,
+            shutdown.draining,
+            held.signal,
+          );
         return claimRun(job, held, due, pass.queuedSince);
       });
       this.#tokenWithoutGrace = claimed?.run?.token;
@@ -322,7 +328,7 @@ export class JobScheduler<Tx> {
     if (held !== undefined) this.#group.attempts.delete(held);
     await held?.[Symbol.asyncDispose]();
     slot[Symbol.dispose]();
-    this.#turn?.[Symbol.dispose]();
+    this.#permission?.[Symbol.dispose]();
   }
 
   #failed(error: unknown, pass: Pass, hadSlot: boolean): State<Tx> {

@@ -67,7 +67,7 @@ export async function contest({ seed, guarded }: ContestOptions): Promise<Contes
         env,
       );
       for (;;) {
-        const turn = shared.lock('x', { ttlMs: TTL_MS }).run(async (held) => {
+        const running = shared.lock('x', { ttlMs: TTL_MS }).run(async (held) => {
           const since = world.nowMs;
           for (let i = 0; i < 5 && !held.signal.aborted; i++) {
             await sleep(env, random.below(TTL_MS / 2));
@@ -78,7 +78,7 @@ export async function contest({ seed, guarded }: ContestOptions): Promise<Contes
           }
           if (since > TROUBLE_MS + 10 * TTL_MS) recovered.add(name);
         });
-        await turn.catch((error: unknown) => {
+        await running.catch((error: unknown) => {
           if (!(error instanceof EngineError)) throw error;
           if (error.code === 'lease-lost') counts.refused += 1;
         });

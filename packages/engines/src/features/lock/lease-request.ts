@@ -7,7 +7,7 @@ export interface LeaseRequest {
   readonly ttlMs: number;
   /** If false, the driver reports `refused` instead of waiting for another holder. */
   readonly waits: boolean;
-  /** Delays the first request briefly, so that waiters in other processes get their turn. */
+  /** Delays the first request briefly, so that waiters in other processes can acquire the lock. */
   readonly yields: boolean;
   /** How long the backend may take to give its first response. */
   readonly timeoutMs: number;

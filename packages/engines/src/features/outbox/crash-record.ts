@@ -7,7 +7,7 @@ import type { LockHandle } from '../lock/lock-handle.ts';
 export interface CrashRecord {
   /** The number of consecutive relays that have not deleted the record, including the current one. */
   readonly relays: number;
-  /** For each suspected message, the number of relays that crashed during its turn. */
+  /** For each suspected message, the number of relays that crashed during its time slice. */
   readonly blamed: Readonly<Record<string, number>>;
   /** The message that is being delivered alone. */
   readonly turn?: string | undefined;
@@ -77,9 +77,9 @@ export class CrashRecordStore<Tx> {
 }
 
 function successorOf(previous: CrashRecord | undefined): CrashRecord {
-  const { relays = 0, blamed = {}, turn } = previous ?? {};
-  const others = Object.entries(blamed).filter(([message]) => message !== turn);
-  const all = turn === undefined ? others : [...others, [turn, (blamed[turn] ?? 0) + 1] as const];
+  const { relays = 0, blamed = {}, turn: isolated } = previous ?? {};
+  const others = Object.entries(blamed).filter(([message]) => message !== isolated);
+  const all = isolated === undefined ? others : [...others, [isolated, (blamed[isolated] ?? 0) + 1] as const];
   return { relays: relays + 1, blamed: Object.fromEntries(all.slice(-BLAMED_MAX)) };
 }
 

@@ -156,11 +156,11 @@ test.each([
   expect(await afterCrashRecord(note, 3, () => 100)).toEqual({ begunMs, isTold: note === RECORD });
 });
 
-test('a receiver that hangs delays the other isolated deliveries for its own turn only', async () => {
+test('a receiver that hangs delays the other isolated deliveries for its own time slice only', async () => {
   expect((await afterCrashRecord(RECORD, 3, (body) => (body === 0 ? 1e6 : 100))).begunMs).toEqual([0, 2500, 2600]);
 });
 
-test('other work waits for an isolated delivery that outlasts its turn, and later messages do not', () =>
+test('other work waits for an isolated delivery that outlasts its time slice, and later messages do not', () =>
   simulated(async (shared, env, engine) => {
     using _ = vi.spyOn(process, 'emitWarning').mockReturnValue();
     await engine.records.put('outbox/mail', new TextEncoder().encode(RECORD), 0n);
@@ -184,7 +184,7 @@ test('many receivers that hang delay the others for at most a minute', async () 
   expect((await afterCrashRecord(RECORD, 40, () => 1e6)).begunMs.at(39)).toBe(60_000);
 });
 
-test('deliveries are concurrent again once the oldest messages have had their turn', async () => {
+test('deliveries are concurrent again once the oldest messages have had their time slices', async () => {
   expect((await afterCrashRecord(RECORD, 190, () => 100)).begunMs.at(189)).toBe(12_800);
 });
 

@@ -35,14 +35,15 @@ const CRASHES_MAX = 3;
 const IDLE_MS = 1000;
 const WATCH_MS = 60_000;
 /** It has also survived after this many isolated deliveries, because the culprit is among the oldest messages. */
-const TURNS_MAX = 128;
+const SLICES_MAX = 128;
 /** After this time the next delivery starts anyway, since a receiver may hang. It doubles with each further crash. */
-const TURN_MS = 2500;
+const SLICE_MS = 2500;
 /**
- * A failed delivery keeps its turn for this fraction of that time, because what it left behind may throw soon after.
+ * A failed delivery keeps its time slice for this fraction of that time, because what it left behind may throw soon
+ * after.
  */
 const LINGER_FRACTION = 0.1;
-/** The total of that for messages that were never blamed. Many failures must not keep the culprit from its turn. */
+/** The total of that for messages that were never blamed. Many failures must not keep the culprit waiting. */
 const LINGER_TOTAL_MS = 3000;
 
 const ignore = (): void => {};
@@ -61,7 +62,7 @@ export class PoisonDetector<Tx> {
   #isDrainingQueue = false;
   /** Keeps the other work of the process from starting. It is held until the last isolated delivery has ended. */
   #isolation: Disposable | undefined;
-  #turns = 0;
+  #slices = 0;
   #lingeredMs = 0;
   /** The deliveries that are queued or in flight. */
   #admitted = 0;
@@ -75,7 +76,7 @@ export class PoisonDetector<Tx> {
     this.#crashWatch = new CrashWatch(config.context.env);
   }
 
-  /** Delivers the message now or in its turn, or dead-letters it. */
+  /** Delivers the message now or in its time slice, or dead-letters it. */
   admit(candidate: Candidate): Promise<unknown> {
     return this.#over.signal.aborted ? this.#deliverWithOthers(candidate) : this.#watch(candidate);
   }
@@ -85,7 +86,7 @@ export class PoisonDetector<Tx> {
     const { env, shutdown } = this.#config.context;
     const suspects = Suspects.of(env);
     // Listening to the signal would cost more than a trivial delivery, so only a delivery that must wait does.
-    using _turn = suspects.tryEnter(0, 0, ignore) ?? (await suspects.enter(0, 0, shutdown.draining));
+    using _permission = suspects.tryEnter(0, 0, ignore) ?? (await suspects.enter(0, 0, shutdown.draining));
     await deliver();
   }
 
@@ -129,7 +130,7 @@ export class PoisonDetector<Tx> {
   async #drainQueue(record: CrashRecord): Promise<void> {
     const { signal } = this.#over;
     this.#isDrainingQueue = true;
-    if (this.#turns === 0 && !signal.aborted) this.#warnings.isolating(record.relays - 1);
+    if (this.#slices === 0 && !signal.aborted) this.#warnings.isolating(record.relays - 1);
     const crashesOf = ({ id }: Candidate): number => record.blamed[id] ?? 0;
     // Meanwhile the other messages of the same read join the queue.
     if (this.#isolation === undefined) await this.#isolate();
@@ -139,7 +140,7 @@ export class PoisonDetector<Tx> {
       const next = this.#queue.reduce((first, each) => (crashesOf(each) > crashesOf(first) ? each : first));
       this.#queue.splice(this.#queue.indexOf(next), 1);
       await this.#deliverAlone(record, next, crashesOf(next));
-      if (++this.#turns >= TURNS_MAX && this.#admitted === this.#queue.length) this.#survived();
+      if (++this.#slices >= SLICES_MAX && this.#admitted === this.#queue.length) this.#survived();
     }
     if (signal.aborted) this.#endIsolation();
     this.#isDrainingQueue = false;
@@ -147,10 +148,10 @@ export class PoisonDetector<Tx> {
     this.#surviveIfIdle();
   }
 
-  /** The watch starts again afterwards. A relay that has only waited for its turn has not survived anything. */
+  /** The watch starts again afterwards. A relay that has only waited for a time slice has not survived anything. */
   async #isolate(): Promise<void> {
     const { signal } = this.#over;
-    const isFirst = this.#turns === 0;
+    const isFirst = this.#slices === 0;
     if (isFirst) this.#watchTimer?.[Symbol.dispose]();
     // One more crash does not dead-letter a message, so the relay need not let other suspects go first.
     const request = { ttlMs: undefined, isLastChance: false, signals: [signal] };
@@ -165,8 +166,8 @@ export class PoisonDetector<Tx> {
   ): Promise<void> {
     const { context, sendMs, options } = this.#config;
     const { signal } = this.#over;
-    const turnMs = Math.min(sendMs, TURN_MS * 2 ** (record.relays - CRASHES_TOLERATED - 1));
-    const lingerMs = LINGER_FRACTION * turnMs;
+    const sliceMs = Math.min(sendMs, SLICE_MS * 2 ** (record.relays - CRASHES_TOLERATED - 1));
+    const lingerMs = LINGER_FRACTION * sliceMs;
     if (crashes >= (options.attemptsMax ?? CRASHES_MAX)) {
       deadLetter(`${crashes} relays crashed or lost their lease while delivering this message`);
       resolve();
@@ -176,18 +177,18 @@ export class PoisonDetector<Tx> {
     await this.#store.write({ ...record, turn: id });
     const delivery = deliver();
     resolve(delivery);
-    const turnOver = new AbortController();
+    const sliceOver = new AbortController();
     const linger = async (isDelivered: boolean): Promise<void> => {
       if (!isDelivered && (crashes > 0 || this.#lingeredMs < LINGER_TOTAL_MS)) {
         if (crashes === 0) this.#lingeredMs += lingerMs;
         await sleepUnlessAborted(context.env, lingerMs, signal);
       }
-      turnOver.abort();
+      sliceOver.abort();
     };
-    delivery.then(linger, () => turnOver.abort());
-    await sleepUnlessAborted(context.env, turnMs, turnOver.signal, signal);
+    delivery.then(linger, () => sliceOver.abort());
+    await sleepUnlessAborted(context.env, sliceMs, sliceOver.signal, signal);
     // A delivery that is still in flight stays in the record until the next one replaces it.
-    if (turnOver.signal.aborted && !signal.aborted) await this.#store.write(record);
+    if (sliceOver.signal.aborted && !signal.aborted) await this.#store.write(record);
   }
 
   #surviveIfIdle(): void {

@@ -58,7 +58,7 @@ export class RelayWarnings {
   }
 
   /**
-   * @param inFlight Set if other deliveries succeeded meanwhile, so that this one may only have waited for its turn.
+   * @param inFlight Set if other deliveries succeeded meanwhile, so that this one may only have waited behind them.
    */
   timedOut(id: string, sendMs: number, inFlight: number | undefined): void {
     if (!this.#throttle.isDue(inFlight === undefined ? 'timeout' : 'queued')) return;

@@ -104,8 +104,8 @@ async function runSteps<Tx, I, R>(
   let last = entries.at(-1);
   let mustReread = false;
   /** Held from before an attempt is journalled until its outcome is. */
-  let turn: Disposable | undefined;
-  const endTurn = (): void => turn?.[Symbol.dispose]();
+  let permission: Disposable | undefined;
+  const endPermission = (): void => permission?.[Symbol.dispose]();
   const journalled = [...entries];
   findings.wasInterrupted = isInterruption(last) || last?.kind === 'started';
 
@@ -113,14 +113,14 @@ async function runSteps<Tx, I, R>(
     // An interruption does not count as an attempt. After an uncaught error, leave the journal as a crash would.
     if (isInterruption(given) && findings.hasCrashed === true) throw lease.signal.reason;
     if (given.kind === 'started')
-      turn = await suspects.enter(unfinishedAttempts(journalled), definition.lockOptions.ttlMs, lease.signal);
+      permission = await suspects.enter(unfinishedAttempts(journalled), definition.lockOptions.ttlMs, lease.signal);
     const entry = withFailure(given, findings.error);
     journalled.push(entry);
     [last, findings.error] = [entry, undefined];
     if (entry.kind === 'done') findings.wasInterrupted = false;
     try {
       const isAppended = await journal.append(log, position, entry);
-      if (entry.kind !== 'started') endTurn();
+      if (entry.kind !== 'started') endPermission();
       if (isAppended) return true;
     } catch (error) {
       await journal.append(log, position, withoutOversizedResult(definition.context.values, entry, error));
@@ -145,7 +145,7 @@ async function runSteps<Tx, I, R>(
   };
   const plan = planFor(definition, id, begun, lease, findings);
   const end = await runSaga(plan, kernelContext, { id: stepKeyPrefixOf(log, begun), input: begun.input }).finally(
-    endTurn,
+    endPermission,
   );
   findings.lastStarted = journalled.findLast((entry) => entry.kind === 'started');
   if (mustReread) return { kind: 'reread' };

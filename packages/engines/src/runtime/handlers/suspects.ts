@@ -19,9 +19,9 @@ const LIMIT_TTLS = 3;
 const LIMIT_MAX_MS = 30_000;
 /**
  * The share of the limit after which the next suspect starts beside a new one. Short work is easily caught in two
- * crashes, and must not wait for the full turns of long suspects.
+ * crashes, and must not wait for the full time slices of long suspects.
  */
-const FIRST_TURN_SHARE = 1 / 15;
+const FIRST_SLICE_SHARE = 1 / 15;
 /** The share of the limit by which the claims of one crash can expire apart. */
 const STRAGGLER_SHARE = 1 / 6;
 /** The longest wait of a suspect for other work that has crashed before. That work may be waiting for the suspect. */
@@ -32,7 +32,7 @@ export const suspectLimitMs = (ttlMs: number | undefined): number =>
   ttlMs === undefined ? LIMIT_MAX_MS : Math.min(LIMIT_TTLS * ttlMs, LIMIT_MAX_MS);
 
 /** The right to run a suspect in isolation. Dispose of it when the outcome of the attempt is stored. */
-export interface IsolatedTurn extends Disposable {
+export interface IsolatedPermission extends Disposable {
   readonly isolation: Isolation;
 }
 
@@ -50,18 +50,18 @@ export interface IsolationRequest {
 /** An attempt that is running. Every job has one, and V8 creates a literal with a computed key more slowly. */
 class Running implements Disposable {
   #onEnd: (() => void) | undefined;
-  readonly #turn: Disposable | undefined;
+  readonly #timeSlice: Disposable | undefined;
 
-  constructor(onEnd: () => void, turn: Disposable | undefined) {
+  constructor(onEnd: () => void, timeSlice: Disposable | undefined) {
     this.#onEnd = onEnd;
-    this.#turn = turn;
+    this.#timeSlice = timeSlice;
   }
 
   [Symbol.dispose](): void {
     const onEnd = this.#onEnd;
     this.#onEnd = undefined;
     onEnd?.();
-    this.#turn?.[Symbol.dispose]();
+    this.#timeSlice?.[Symbol.dispose]();
   }
 }
 
@@ -71,12 +71,12 @@ export class Suspects {
   readonly #waitingSuspects = new Set<() => void>();
   readonly #waitingWork = new Set<() => void>();
   readonly #interrupters = new Set<(reason: EngineError) => void>();
-  /** The turn of the suspect that has started last. */
-  #turn: Disposable | undefined;
+  /** The time slice of the suspect that has started last. */
+  #timeSlice: Disposable | undefined;
   #isolation: Isolation | undefined;
   /** No isolation begins before this time, so that the work which the last one has held back can catch up. */
   #restsUntil: number = Number.NEGATIVE_INFINITY;
-  /** When a suspect that is not on its last chance last had the turn, or when the first last chance began to wait. */
+  /** When a suspect that is not on its last chance last had a time slice, or the first last chance began to wait. */
   #othersSeenAt: number = Number.NEGATIVE_INFINITY;
   /** When a last chance was last requested or ended. */
   #lastChanceAt: number = Number.NEGATIVE_INFINITY;
@@ -96,7 +96,7 @@ export class Suspects {
 
   /** Whether another suspect may start. */
   get isFree(): boolean {
-    return this.#turn === undefined;
+    return this.#timeSlice === undefined;
   }
 
   /** The number of running attempts whose work has crashed before, including isolated ones. */
@@ -136,8 +136,8 @@ export class Suspects {
       return void this.#waitingWork.add(onRetry);
     }
     if (!isSuspect) return this.#run(crashes > 0, undefined);
-    const share = crashes === SUSPECT_CRASHES ? FIRST_TURN_SHARE : 1;
-    return this.#run(true, this.#takeTurn(share * suspectLimitMs(ttlMs), false));
+    const share = crashes === SUSPECT_CRASHES ? FIRST_SLICE_SHARE : 1;
+    return this.#run(true, this.#beginTimeSlice(share * suspectLimitMs(ttlMs), false));
   }
 
   /**
@@ -154,9 +154,9 @@ export class Suspects {
   }
 
   /** Resolves when an isolated attempt may start, or with undefined as soon as a signal aborts. */
-  async isolate({ ttlMs, isLastChance, signals }: IsolationRequest): Promise<IsolatedTurn | undefined> {
+  async isolate({ ttlMs, isLastChance, signals }: IsolationRequest): Promise<IsolatedPermission | undefined> {
     const limitMs = suspectLimitMs(ttlMs);
-    let held: { readonly turn: Disposable; readonly isolation: Isolation } | undefined;
+    let held: { readonly timeSlice: Disposable; readonly isolation: Isolation } | undefined;
     if (isLastChance && this.isFree && this.#now - this.#lastChanceAt > limitMs) this.#othersSeenAt = this.#now;
     if (isLastChance) this.#lastChanceAt = this.#now;
     const admitted = await this.#until(signals, (retry, retryAt) => {
@@ -166,13 +166,13 @@ export class Suspects {
         const yieldsUntil = isLastChance ? this.#othersSeenAt + STRAGGLER_SHARE * limitMs : this.#now;
         const startAt = Math.max(this.#restsUntil, yieldsUntil);
         if (this.#isolation === undefined && startAt > this.#now) return retryAt(startAt);
-        const turn = this.#takeTurn(isLastChance ? SUSPECT_WAIT_MS : limitMs, isLastChance);
-        held = { turn, isolation: this.#isolation ?? this.#beginIsolation(limitMs) };
+        const timeSlice = this.#beginTimeSlice(isLastChance ? SUSPECT_WAIT_MS : limitMs, isLastChance);
+        held = { timeSlice, isolation: this.#isolation ?? this.#beginIsolation(limitMs) };
       }
-      const { turn, isolation } = held;
-      return isolation.isReady ? Object.assign(this.#run(true, turn), { isolation }) : undefined;
+      const { timeSlice, isolation } = held;
+      return isolation.isReady ? Object.assign(this.#run(true, timeSlice), { isolation }) : undefined;
     });
-    if (admitted === undefined) held?.turn[Symbol.dispose]();
+    if (admitted === undefined) held?.timeSlice[Symbol.dispose]();
     return admitted;
   }
 
@@ -218,10 +218,10 @@ export class Suspects {
     return promise;
   }
 
-  #run(hasCrashed: boolean, turn: Disposable | undefined): Running {
+  #run(hasCrashed: boolean, timeSlice: Disposable | undefined): Running {
     this.#running++;
     if (hasCrashed) this.#crashed++;
-    return new Running(hasCrashed ? this.#onCrashedEnd : this.#onEnd, turn);
+    return new Running(hasCrashed ? this.#onCrashedEnd : this.#onEnd, timeSlice);
   }
 
   readonly #onEnd = (): void => {
@@ -234,24 +234,24 @@ export class Suspects {
     if (this.#crashed === 0 && this.isFree) this.#retrySuspects();
   };
 
-  #takeTurn(turnMs: number, isLastChance: boolean): Disposable {
+  #beginTimeSlice(sliceMs: number, isLastChance: boolean): Disposable {
     const end = (): void => {
-      if (this.#turn !== turn) return;
+      if (this.#timeSlice !== timeSlice) return;
       timer[Symbol.dispose]();
-      this.#turn = undefined;
+      this.#timeSlice = undefined;
       if (isLastChance) this.#lastChanceAt = this.#now;
       else this.#othersSeenAt = this.#now;
       // A waiting suspect takes over the isolation, so that other work is not interrupted again.
       this.#retrySuspects();
       if (this.isFree) this.#endIsolation();
     };
-    const timer = after(this.#env, turnMs, () => {
+    const timer = after(this.#env, sliceMs, () => {
       if (this.#isolation === undefined) end();
       else void this.#isolation.lapse().then(end);
     });
-    const turn = { [Symbol.dispose]: end };
-    this.#turn = turn;
-    return turn;
+    const timeSlice = { [Symbol.dispose]: end };
+    this.#timeSlice = timeSlice;
+    return timeSlice;
   }
 
   readonly #retrySuspects = (): void => {

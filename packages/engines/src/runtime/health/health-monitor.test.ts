@@ -146,10 +146,10 @@ test.each([0, 5000])('each outage is reported even if no limit name repeats, wit
     const shared = new Coordinator(Object.assign(engine, { name: 'some server' }), env);
     const consume = engine.meters.consume.bind(engine.meters);
     const fail = () => sleep(env, ms).then(() => Promise.reject(new EngineError('unavailable', 'away')));
-    for (const [turn, answer] of [fail, consume, fail].entries()) {
+    for (const [round, answer] of [fail, consume, fail].entries()) {
       engine.meters.consume = answer;
       for (let user = 0; user < 60; user++) {
-        const limit = shared.limit(`${turn} ${user}`, { perSecond: 1 });
+        const limit = shared.limit(`${round} ${user}`, { perSecond: 1 });
         limit.tryAcquire().catch(() => {});
         await sleep(env, 200);
       }

@@ -56,7 +56,7 @@ export class HealthMonitor {
       const counted = stalled?.enter(method, args[0]);
       let response: Promise<unknown> | undefined;
       try {
-        response = counted?.turn === undefined ? send(...args) : counted.turn.then(() => send(...args));
+        response = counted?.unblocked === undefined ? send(...args) : counted.unblocked.then(() => send(...args));
       } finally {
         if (counted !== undefined && typeof response?.then !== 'function') stalled!.leave(counted);
       }

@@ -24,7 +24,7 @@ export interface Request {
   readonly name: string;
   readonly madeAt: number;
   /** Set if the request must wait. Resolves when it may be sent. */
-  turn: Promise<void> | undefined;
+  unblocked: Promise<void> | undefined;
 }
 
 const kindOf = ({ method, name }: Request): string => `${method} ${name}`;
@@ -50,7 +50,7 @@ export class StalledRequests {
   send<T>(method: string, subject: unknown, send: () => Promise<T>): Promise<T> {
     const request = this.enter(method, subject);
     if (request === undefined) return send();
-    const response = request.turn?.then(send) ?? promiseOf(send);
+    const response = request.unblocked?.then(send) ?? promiseOf(send);
     const leave = (): void => this.leave(request);
     response.then(leave, leave);
     return response;
@@ -63,13 +63,13 @@ export class StalledRequests {
     if (name === undefined) return undefined;
     // Renewals end with their lease, and delaying one would lose it.
     if (method === 'renew') return undefined;
-    const request: Request = { method, name, madeAt: this.#env.clock.monotonic(), turn: undefined };
-    if (this.#mustWait(request, request.madeAt)) request.turn = this.#wait(request);
+    const request: Request = { method, name, madeAt: this.#env.clock.monotonic(), unblocked: undefined };
+    if (this.#mustWait(request, request.madeAt)) request.unblocked = this.#wait(request);
     else this.#recent.add(request);
     return request;
   }
 
-  /** Call this when the request has settled, or its turn has been rejected. */
+  /** Call this when the request has settled, or `unblocked` has rejected. */
   leave(request: Request): void {
     if (!this.#recent.delete(request)) this.#removeStalled(request);
     if (this.#waiting.size > 0) this.#resume(kindOf(request));

@@ -62,13 +62,13 @@ const optionalBytes = (text: string | undefined): Buffer | null => (text === und
 /** SQL for a new job's `due_at`, `stage`, `place` and `turn`. In an insert, a value can refer to earlier columns. */
 function placement(job: NewQueueJob, offsetUs: number): string {
   const { delayMs, runAtMs = 0, key, keyConcurrentMax } = job;
-  const [stage, place, turn] =
+  const [stage, place, keyState] =
     key === undefined ? [`'ready'`, `version * ${VERSION_STEP} - priority`, 'null'] : [`'blocked'`, '0', `${IN_LINE}`];
   if (delayMs === 0 && runAtMs === 0)
-    return `added_at + ${key === undefined ? offsetUs : 0}, ${stage}, ${place}, ${turn}`;
+    return `added_at + ${key === undefined ? offsetUs : 0}, ${stage}, ${place}, ${keyState}`;
   const ifDue = (value: string, otherwise: string): string => `if(due_at > added_at, ${otherwise}, ${value})`;
   return `${dueAfter('added_at', job)}, ${ifDue(stage, `'delayed'`)},
-${ifDue(place, '0')}, ${keyConcurrentMax === 1 ? turn : ifDue(turn, 'null')}`;
+${ifDue(place, '0')}, ${keyConcurrentMax === 1 ? keyState : ifDue(keyState, 'null')}`;
 }
 
 /**

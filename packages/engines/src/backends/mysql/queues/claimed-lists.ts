@@ -14,11 +14,11 @@ import { HAS_SLOT, IN_LINE } from './transitions.ts';
 export function listColumns(tables: Tables, keyQueue: string): string {
   const { queueJob } = tables;
   const end = `concat(position + 1, ' ', if(length(record) <= ${LAST_MAX_BYTES}, record, ''))`;
-  const withTurn = (turn: number): string =>
+  const withKeyState = (keyState: number): string =>
     `(select 1 from ${queueJob} keyed force index (by_key)
-where keyed.queue = ${keyQueue} and keyed.job_key = ${queueJob}.id and keyed.turn = ${turn} limit 1)`;
+where keyed.queue = ${keyQueue} and keyed.job_key = ${queueJob}.id and keyed.turn = ${keyState} limit 1)`;
   return `${ofLastRecord(tables, 'journal', end)} as journal_end, inbox,
-${ofLastRecord(tables, 'inbox', end)} as inbox_end, coalesce(${withTurn(HAS_SLOT)}, ${withTurn(IN_LINE)}, 0) as has_key_jobs`;
+${ofLastRecord(tables, 'inbox', end)} as inbox_end, coalesce(${withKeyState(HAS_SLOT)}, ${withKeyState(IN_LINE)}, 0) as has_key_jobs`;
 }
 
 function endIn(column: unknown): ListEnd {

@@ -237,9 +237,9 @@ export function reopenEach(
 }
 
 export async function jobsOfKey(table: JobTable, key: string, limit: number): Promise<string[]> {
-  const withTurn = (turn: number): string =>
-    `(select id, seq from ${table.tables.queueJob} force index (by_key) where queue = ? and job_key = ? and turn = ${turn} order by seq limit ${limit})`;
-  const sql = `select id from (${withTurn(HAS_SLOT)} union all ${withTurn(IN_LINE)}) jobs order by seq limit ${limit}`;
+  const withKeyState = (keyState: number): string =>
+    `(select id, seq from ${table.tables.queueJob} force index (by_key) where queue = ? and job_key = ? and turn = ${keyState} order by seq limit ${limit})`;
+  const sql = `select id from (${withKeyState(HAS_SLOT)} union all ${withKeyState(IN_LINE)}) jobs order by seq limit ${limit}`;
   const { rows } = await table.query(sql, [table.queue, bytes(key), table.queue, bytes(key)]);
   return rows.map(({ id }) => String(id));
 }
@@ -283,9 +283,9 @@ function keyJobsOf(
   const rows = reads.flatMap(({ id, keyQueue }, n) => (keyQueue === undefined ? [] : [[id, n, keyQueue]]));
   if (rows.length === 0) return { sql: '', values: [], count: 0 };
   const given: Given = { by: 'id', columns: ['n', 'key_queue'], rows };
-  const withTurn = (turn: number): string =>
-    `(select 1 from ${tables.queueJob} force index (by_key) where queue = key_queue and job_key = wanted and turn = ${turn} limit 1)`;
-  const sql = `union all select -1, n, coalesce(${withTurn(HAS_SLOT)}, ${withTurn(IN_LINE)}, 0) from ${tableOf(given)}`;
+  const withKeyState = (keyState: number): string =>
+    `(select 1 from ${tables.queueJob} force index (by_key) where queue = key_queue and job_key = wanted and turn = ${keyState} limit 1)`;
+  const sql = `union all select -1, n, coalesce(${withKeyState(HAS_SLOT)}, ${withKeyState(IN_LINE)}, 0) from ${tableOf(given)}`;
   return { sql, values: parametersOf(given), count: rows.length };
 }
 

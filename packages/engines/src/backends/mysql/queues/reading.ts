@@ -144,10 +144,10 @@ export async function listKey(table: JobTable, key: string, limit: number, curso
   const [, first, after] = KEY_CURSOR.exec(cursor ?? '0 0') ?? [];
   if (first === undefined) throw invalidCursor(cursor);
   const parts = [0, IN_LINE, HAS_SLOT]
-    .filter((turn) => turn >= Number(first))
+    .filter((keyState) => keyState >= Number(first))
     .map(
-      (turn) => `(select id, stage, seq, ${turn} as part from ${table.tables.queueJob} force index (by_key)
-where queue = ? and job_key = ? and turn <=> ${turn || 'null'} and seq > ${turn === Number(first) ? after : 0}
+      (keyState) => `(select id, stage, seq, ${keyState} as part from ${table.tables.queueJob} force index (by_key)
+where queue = ? and job_key = ? and turn <=> ${keyState || 'null'} and seq > ${keyState === Number(first) ? after : 0}
 order by turn, seq limit ${limit})`,
     );
   const { rows } = await table.query(
@@ -168,8 +168,8 @@ order by turn, seq limit ${limit})`,
 export async function listDeadOfKey(table: JobTable, key: string, limit: number, cursor?: string): Promise<KeyedJobs> {
   const before = checkCursor(cursor, /^\d{1,18}$/) ?? Number.MAX_SAFE_INTEGER;
   const parts = ['null', HAS_SLOT].map(
-    (turn) => `(select id, seq from ${table.tables.queueJob} force index (by_key)
-where queue = ? and job_key = ? and turn <=> ${turn} and seq < ${before} and stage = 'dead' order by turn desc, seq desc limit ${limit})`,
+    (keyState) => `(select id, seq from ${table.tables.queueJob} force index (by_key)
+where queue = ? and job_key = ? and turn <=> ${keyState} and seq < ${before} and stage = 'dead' order by turn desc, seq desc limit ${limit})`,
   );
   const { rows } = await table.query(
     `select * from (${parts.join(' union all ')}) found order by seq desc limit ${limit}`,

@@ -6,7 +6,7 @@
  * - `place` combines the version and the priority of a claimable job, and is 0 for all others.
  * - `named` says that the application chose the job's id. Retention may then keep the id when it removes the job.
  * - `due_at` is when a waiting job may run, when the claim of a running job expires, and when a finished job finished.
- * - `turn` says whether the job is in the line of its key, or has one of its slots.
+ * - `turn` is the job's key state: whether it is in the line of its key, or has one of its slots.
  * - `hint` is set if the slots of the job's key must be reassigned. Such a row is not deleted.
  * - `phase` is the `JobPhase` of a job that has `terms`, and null for all others.
  * - `signal_count` and `signal_bytes` are the totals of the signals posted to the job, and only grow.

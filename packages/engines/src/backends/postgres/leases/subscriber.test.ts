@@ -24,11 +24,11 @@ test('a connection that cannot listen is ended when it is replaced, without affe
   const made = [new Connection(), new Connection()];
   made[0]!.query = () => Promise.reject(new Error('cannot execute LISTEN during recovery'));
   const next = [...made];
-  const turns = new ReleaseSubscription(subscribeBy(owning(() => next.shift()!)!.connect, 'turns'));
-  await expect(turns.of('a', signal).next()).rejects.toThrow('during recovery');
-  void turns.of('a', signal).next();
+  const subscription = new ReleaseSubscription(subscribeBy(owning(() => next.shift()!)!.connect, 'handovers'));
+  await expect(subscription.of('a', signal).next()).rejects.toThrow('during recovery');
+  void subscription.of('a', signal).next();
   for (const _ of [1, 2]) await new Promise(setImmediate);
-  expect([made.map(({ isOpen }) => isOpen), turns.isLive]).toEqual([[false, true], true]);
+  expect([made.map(({ isOpen }) => isOpen), subscription.isLive]).toEqual([[false, true], true]);
 });
 
 test('a connection that is created during close is ended', async () => {
@@ -48,7 +48,7 @@ test('a subscriber that the application has connected is not owned', () => {
 test('coordinators that share a subscriber leave one listener, on one channel', () => {
   const made = new Connection();
   const all = [1, 2, 3].map(() => listenerOn(made, processEnv(), new Warnings()));
-  for (const { subscription: turns } of all) void turns.of('a', signal).next();
+  for (const { subscription } of all) void subscription.of('a', signal).next();
   expect([made.listenerCount('notification'), new Set(all.map(({ channel }) => channel)).size]).toEqual([1, 1]);
 });
 
@@ -56,16 +56,16 @@ test('an unconnected client from a function is connected, and may fail immediate
   const made = Object.assign(new Connection(), { _connecting: false, _connected: false });
   const connect = vi.fn(async () => made.emit('error', new Error('terminating connection')));
   const ended = vi.fn();
-  await subscribeBy(() => Object.assign(made, { connect }), 'turns')(() => {}, ended);
+  await subscribeBy(() => Object.assign(made, { connect }), 'handovers')(() => {}, ended);
   expect([connect.mock.calls.length, ended.mock.calls.length]).toEqual([1, 1]);
 });
 
 test('a subscriber that keeps failing causes one warning, with the reason', async () => {
   using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-  const turns = new ReleaseSubscription(() => Promise.reject(new Error('role "ann" does not exist')));
+  const subscription = new ReleaseSubscription(() => Promise.reject(new Error('role "ann" does not exist')));
   const counts: number[] = [];
   for (const times of [5, 50]) {
-    for (let i = 0; i < times; i++) await Promise.allSettled([turns.of('a', signal).next()]);
+    for (let i = 0; i < times; i++) await Promise.allSettled([subscription.of('a', signal).next()]);
     counts.push(warn.mock.calls.length);
   }
   expect(counts).toEqual([0, 1]);
@@ -75,8 +75,8 @@ test('a subscriber that keeps failing causes one warning, with the reason', asyn
 test('a failing subscriber is created twice a second, however many callers wait', () =>
   simulated(async (_shared, env) => {
     const make = vi.fn(() => Promise.reject(new Error('role "ann" does not exist')));
-    const { subscription: turns } = listenerOn(make, env, new Warnings());
-    for (let i = 0; i < 200; i++) await Promise.allSettled([turns.of(`${i}`, signal).next(), sleep(env, 10)]);
+    const { subscription } = listenerOn(make, env, new Warnings());
+    for (let i = 0; i < 200; i++) await Promise.allSettled([subscription.of(`${i}`, signal).next(), sleep(env, 10)]);
     expect(make).toHaveBeenCalledTimes(4);
   }));
 

@@ -2,13 +2,13 @@
  * A wait queue for leases, in a table. A release hands the lease to the first waiter and notifies only that one. If
  * nobody waits, it sends no notification, because `notify` serialises the commits of the whole database.
  *
- * A handover takes three statements: the waiter enqueues itself, the holder passes the lease on for `TURN_MS`, and the
- * waiter accepts it for its full TTL. The last step keeps a dead waiter from blocking the lock for long.
+ * A handover takes three statements: the waiter enqueues itself, the holder passes the lease on for `HANDOVER_MS`, and
+ * the waiter accepts it for its full TTL. The last step keeps a dead waiter from blocking the lock for long.
  */
 import { LruMap } from '@quorate/patterns/resilience';
 import type { AcquireRequest } from '../../../ports/backend.ts';
 import { Awaited } from '../../support/leases/contended-leases.ts';
-import { type ReleaseSubscription, TURN_MS } from '../../support/leases/release-subscription.ts';
+import { HANDOVER_MS, type ReleaseSubscription } from '../../support/leases/release-subscription.ts';
 import type { Query, Row } from '../client.ts';
 import { isNull } from '../driver/rows.ts';
 import { MS_UNTIL, NEXT_VERSION, TIME_AFTER } from '../expressions.ts';
@@ -182,7 +182,7 @@ export class WaitQueue {
     pause?: () => Promise<void>,
   ): Promise<boolean> {
     if (released !== undefined) await pause?.();
-    const [handed] = await this.#query(this.#sql.handOver, [name, attempt, TURN_MS]);
+    const [handed] = await this.#query(this.#sql.handOver, [name, attempt, HANDOVER_MS]);
     this.#contended.set(name, handed?.['passed'] === true || released !== undefined);
     const isReleased = released !== undefined || handed !== undefined;
     // `handOver` also passes on another holder's expired lease. So `isReleased` can be true for a caller that was only

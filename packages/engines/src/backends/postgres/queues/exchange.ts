@@ -34,6 +34,7 @@ import { CLAIMED, FIELDS, ifSmall, SEPARATOR } from './claimed-jobs.ts';
 import { claimedLists } from './claimed-lists.ts';
 import type { Floors } from './floors.ts';
 import {
+  advanceEpoch,
   after,
   CHANGED,
   GIVEN,
@@ -47,9 +48,8 @@ import {
   NOW,
   since,
   stateAt,
-  turn,
 } from './fragments.ts';
-import { RANK, SUSPECT_RANK, TURN, URGENCY, USES_SLOT } from './tables.ts';
+import { LINE_TIME, RANK, SUSPECT_RANK, URGENCY, USES_SLOT } from './tables.ts';
 
 /**
  * While floors are in use (see `floors.ts`), an exchange looks only this far ahead for the next due time. A longer scan
@@ -204,7 +204,7 @@ export class ExchangeStatements {
       firstExpiry(this.#tables),
       // With `runningMax`, a claim gets nothing if another statement advanced the queue's epoch first. The due time is
       // then now, so that the worker retries immediately.
-      runningMax !== undefined && `(select ${NOW} where not exists (select from turn))`,
+      runningMax !== undefined && `(select ${NOW} where not exists (select from advanced))`,
       // The worker also retries immediately if all jobs that the claim locked have just joined another worker's batch.
       hasClaim && `(select ${NOW} from ordinary where not exists (select from picked) limit 1)`,
       // The worker also retries immediately if the claim picked a job but did not update it. That happens if the job's
@@ -324,7 +324,7 @@ export class ExchangeStatements {
     const ofKey = `${job} where key = freed.key and ${IN_QUEUE}`;
     return `heirs as materialized (
   select heir.* from (select key from settled where key is not null and key_slots = 1 and state < 'running' and not keeps_slot) freed,
-    lateral (select ctid as tid, key_slots from ${ofKey} and state = 'waiting-key' order by ${TURN}, seq limit 1) head,
+    lateral (select ctid as tid, key_slots from ${ofKey} and state = 'waiting-key' order by ${LINE_TIME}, seq limit 1) head,
     lateral (select ${candidate('-priority', NOW)}, key, due_at <= ${NOW} and crashes < ${SUSPECT_CRASHES} and version in (${versions}) as is_ready
       from ${job}
       where ctid = head.tid and head.key_slots = 1 and (select count(*) from ${ofKey} and ${USES_SLOT}) = 1 for update skip locked) heir
@@ -413,8 +413,8 @@ export class ExchangeStatements {
    * queue's epoch, so concurrent claims cannot use the same room.
    */
   #room(runningMax: number): string {
-    return `${turn(this.#tables, '(select count(*) from settled) >= 0')}, room as materialized (
-  select case when exists (select from turn) then greatest(0, ${runningMax} + (select count(*) from settled)
+    return `${advanceEpoch(this.#tables, '(select count(*) from settled) >= 0')}, room as materialized (
+  select case when exists (select from advanced) then greatest(0, ${runningMax} + (select count(*) from settled)
     - (select count(*) from ${this.#tables.queueJob} where ${inState('running')})
     - (select count(*) from ${this.#tables.queueJob} where ${batchedJobs(this.#tables)})) else 0 end
 )`;

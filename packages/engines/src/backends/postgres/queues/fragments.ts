@@ -1,6 +1,6 @@
 /** The pieces of SQL that the statements of job queues share. */
 import type { Tables } from '../schema.ts';
-import { HAS_SLOT, QUEUE_NAME, RANK, TURN } from './tables.ts';
+import { HAS_SLOT, LINE_TIME, QUEUE_NAME, RANK } from './tables.ts';
 
 export { ascii } from '../../support/ascii-json.ts';
 
@@ -46,16 +46,16 @@ export const since = (floorMs: number | undefined): string =>
  */
 export const hintsFor = ({ queueHint }: Tables, changed: string): string => `hints as (
   insert into ${queueHint} (queue, key, due_at, priority)
-  select distinct $1::text, key, at, case when at <= ${NOW} then priority end from ${changed}, unnest(array[${NOW}, greatest(${NOW}, ${TURN})]) at
+  select distinct $1::text, key, at, case when at <= ${NOW} then priority end from ${changed}, unnest(array[${NOW}, greatest(${NOW}, ${LINE_TIME})]) at
   where key is not null and not ${HAS_SLOT} returning due_at
 )`;
 
 /**
- * Defines the CTE `turn`, which advances the queue's epoch if `condition` holds and the epoch has not changed since the
- * statement's snapshot. The CTE has a row if it succeeds. The statement then "has the turn": its snapshot contains the
- * changes of every statement that advanced the epoch before.
+ * Defines the CTE `advanced`, which advances the queue's epoch if `condition` holds and the epoch has not changed since
+ * the statement's snapshot. The CTE has a row if it succeeds. The statement's snapshot then contains the changes of
+ * every statement that advanced the epoch before.
  */
-export const turn = ({ queue }: Tables, condition: string): string => `turn as (
+export const advanceEpoch = ({ queue }: Tables, condition: string): string => `advanced as (
   insert into ${queue} as current (name, epoch) select $1, 1 where ${condition}
   on conflict (name) do update set epoch = current.epoch + 1 where current.epoch = (select epoch from ${queue} where name = $1)
   returning 1

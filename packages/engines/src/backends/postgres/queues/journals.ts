@@ -36,7 +36,7 @@ import {
   NOW,
 } from './fragments.ts';
 import { listIn } from './rows.ts';
-import { HAS_SLOT, TURN } from './tables.ts';
+import { HAS_SLOT, LINE_TIME } from './tables.ts';
 
 /**
  * Separates the records that are passed in one parameter. The records need no escaping, because JSON text cannot
@@ -254,7 +254,7 @@ select id, 'locked', null from ${queueJob} where ${ids} and id not in (select id
   async jobsOfKey(queue: string, key: string, count: number): Promise<string[]> {
     const ofKey = `select id, seq from ${this.#tables.queueJob} where key = $2 and ${IN_QUEUE}`;
     const statement = `select id from ((${ofKey} and ${HAS_SLOT}) union all
-  (${ofKey} and state = 'waiting-key' order by ${TURN}, seq ${limit('$3')})) jobs order by seq ${limit('$3')}`;
+  (${ofKey} and state = 'waiting-key' order by ${LINE_TIME}, seq ${limit('$3')})) jobs order by seq ${limit('$3')}`;
     return (await this.#queries.worker(statement, [queue, key, count])).map((row) => row['id'] as string);
   }
 

@@ -376,9 +376,16 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
   }
 
   async listKey(queue: string, key: string, limit: number, cursor?: string): Promise<KeyedJobs> {
-    const [, part, turn, seq] = KEY_CURSOR.exec(cursor ?? 'line -infinity 0') ?? [];
+    const [, part, lineTime, seq] = KEY_CURSOR.exec(cursor ?? 'line -infinity 0') ?? [];
     if (part === undefined) throw invalidCursor(cursor);
-    const rows = await this.#query(this.#reading.listKey(), [queue, key, limit, turn, seq, part === 'slot' ? seq : 0]);
+    const rows = await this.#query(this.#reading.listKey(), [
+      queue,
+      key,
+      limit,
+      lineTime,
+      seq,
+      part === 'slot' ? seq : 0,
+    ]);
     return keyedIn(rows, limit);
   }
 

@@ -6,7 +6,7 @@ import type { Tables } from '../schema.ts';
 import { batchedJobs, isBatched, ofBatch } from './batches.ts';
 import { asJson, epochMs, IDS, IN_QUEUE, inState, lengthOf, limit, NOW } from './fragments.ts';
 import { INDEX_POSITION } from './job-index.ts';
-import { HAS_SLOT, PHASE, RANK, TURN, USES_SLOT } from './tables.ts';
+import { HAS_SLOT, LINE_TIME, PHASE, RANK, USES_SLOT } from './tables.ts';
 
 const exceeds = (valueMaxBytes: number | string | undefined): string =>
   valueMaxBytes === undefined ? 'false' : `(size > ${valueMaxBytes} or ${lengthOf('result')} > ${valueMaxBytes})`;
@@ -113,15 +113,15 @@ export class ReadingStatements {
 
   /**
    * The statement that lists up to `$3` unfinished jobs of the key `$2`. Jobs that wait for a slot come first, starting
-   * after the position (`TURN`, `seq`) = (`$4`, `$5`). Jobs that have a slot follow, starting after `seq` = `$6`.
+   * after the position (`LINE_TIME`, `seq`) = (`$4`, `$5`). Jobs that have a slot follow, starting after `seq` = `$6`.
    */
   listKey(): string {
     const ofKey = `${this.#tables.queueJob} where key = $2 and ${IN_QUEUE}`;
-    return `select id, case part when 0 then 'line ' || (to_json(turn) #>> '{}') else 'slot infinity' end || ' ' || seq as cursor from (
-  (select id, 0 as part, ${TURN} as turn, seq from ${ofKey} and state = 'waiting-key'
-    and (${TURN}, seq) > ($4::text::timestamptz, $5::bigint) order by ${TURN}, seq ${limit('$3')})
+    return `select id, case part when 0 then 'line ' || (to_json(line_time) #>> '{}') else 'slot infinity' end || ' ' || seq as cursor from (
+  (select id, 0 as part, ${LINE_TIME} as line_time, seq from ${ofKey} and state = 'waiting-key'
+    and (${LINE_TIME}, seq) > ($4::text::timestamptz, $5::bigint) order by ${LINE_TIME}, seq ${limit('$3')})
   union all select id, 1, null, seq from ${ofKey} and ${USES_SLOT} and ${HAS_SLOT} and seq > $6::bigint
-) found order by part, turn, seq ${limit('$3')}`;
+) found order by part, line_time, seq ${limit('$3')}`;
   }
 
   /** Lists the dead letters of the key `$2`, up to the limit `$3`. `$4` is the `seq` before which to start, or null. */

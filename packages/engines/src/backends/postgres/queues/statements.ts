@@ -19,6 +19,7 @@ import { andMeets, LOCKED_STATE } from './condition.ts';
 import { DEBOUNCE, LIMITED_DEBOUNCE } from './debounce.ts';
 import type { Floors } from './floors.ts';
 import {
+  advanceEpoch,
   after,
   CHANGED,
   dueAt,
@@ -33,12 +34,11 @@ import {
   NOW,
   since,
   stateAt,
-  turn,
 } from './fragments.ts';
 import { overtaking } from './intake-order.ts';
 import { termInsertion } from './job-index.ts';
 import { IS_PIN, IS_PINNED, pinRenewal } from './pins.ts';
-import { PHASE, RANK, TURN, USES_SLOT } from './tables.ts';
+import { LINE_TIME, PHASE, RANK, USES_SLOT } from './tables.ts';
 
 /**
  * A floor (see `floors.ts`) is at least this far in the past. Scans that start at the floor therefore still find a job
@@ -330,7 +330,7 @@ select (select cardinality(outdated.ids) >= least(${MAINTAIN_MAX}, cardinality(a
 
   /**
    * The CTEs that assign free slots for the keys whose hints are due. They do so only if the statement advances the
-   * queue's epoch (see `turn`), so the count of used slots cannot miss a concurrent assignment.
+   * queue's epoch (see `advanceEpoch`), so the count of used slots cannot miss a concurrent assignment.
    *
    * If the next job in a key's line is locked, the key gets a new hint for a later call. One call handles the oldest
    * `MAINTAIN_MAX` hints. If it reaches that limit, it also handles up to `MAINTAIN_MAX` hints whose priority is above
@@ -339,7 +339,7 @@ select (select cardinality(outdated.ids) >= least(${MAINTAIN_MAX}, cardinality(a
   #assignSlots(floors: Floors | undefined): string {
     const { queueJob: job, queueHint: hint } = this.#tables;
     const ofKey = `${job} where key = keys.key and ${IN_QUEUE}`;
-    const line = `${ofKey} and state = 'waiting-key' and ${TURN} <= ${NOW}`;
+    const line = `${ofKey} and state = 'waiting-key' and ${LINE_TIME} <= ${NOW}`;
     const free = `greatest(0, head.key_slots - (select count(*) from ${ofKey} and ${USES_SLOT}))`;
     return `oldest_hints as materialized (
   select seq, key, priority from ${hint} where queue = $1 ${since(floors?.timed)} and due_at <= ${NOW} order by due_at ${limit(MAINTAIN_MAX)}
@@ -347,11 +347,11 @@ select (select cardinality(outdated.ids) >= least(${MAINTAIN_MAX}, cardinality(a
   select seq, key from oldest_hints union (
     select seq, key from ${hint} where ${IN_QUEUE} and priority > (select min(priority) from oldest_hints)
       and (select count(*) from oldest_hints) = ${MAINTAIN_MAX} order by priority desc ${limit(MAINTAIN_MAX)})
-), ${turn(this.#tables, 'exists (select from due_hints)')}, candidates as materialized (
-  select next.id, keys.key from (select distinct key from due_hints where exists (select from turn)) keys,
-    lateral (select key_slots from ${line} order by ${TURN}, seq limit 1) head,
+), ${advanceEpoch(this.#tables, 'exists (select from due_hints)')}, candidates as materialized (
+  select next.id, keys.key from (select distinct key from due_hints where exists (select from advanced)) keys,
+    lateral (select key_slots from ${line} order by ${LINE_TIME}, seq limit 1) head,
     lateral (
-      (select id from ${line} and head.key_slots = 1 order by ${TURN}, seq limit ${free}) union all
+      (select id from ${line} and head.key_slots = 1 order by ${LINE_TIME}, seq limit ${free}) union all
       (select id from ${ofKey} and state = 'waiting-key' and key_slots > 1 and due_at <= ${NOW} and head.key_slots > 1
         order by priority desc, seq limit ${free})) next
 ), unlocked as materialized (
@@ -360,7 +360,7 @@ select (select cardinality(outdated.ids) >= least(${MAINTAIN_MAX}, cardinality(a
   update ${job} set state = ${stateAt('due_at')}, due_at = greatest(due_at, ${NOW})
   where ${idIn(`unlocked where state = 'waiting-key'`)}
 ), consumed as (
-  delete from ${hint} where seq = any (array(select seq from due_hints where exists (select from turn) and not ${IS_PIN}))
+  delete from ${hint} where seq = any (array(select seq from due_hints where exists (select from advanced) and not ${IS_PIN}))
 ), postponed as (
   insert into ${hint} (queue, key, due_at)
   select distinct $1, key, ${after('100')} from candidates where id not in (select id from unlocked)

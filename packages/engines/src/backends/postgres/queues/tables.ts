@@ -36,7 +36,7 @@ export const RANK: string = `(case when state <> 'waiting' then 0 else version *
  * SQL for the sort key, ahead of `seq`, of the jobs that wait for a slot of one key. It is `due_at` if the key has
  * several slots. For an ordered key it is constant, so that a delay does not change the order of its jobs.
  */
-export const TURN = `(case when key_slots > 1 then due_at else '-infinity' end)`;
+export const LINE_TIME = `(case when key_slots > 1 then due_at else '-infinity' end)`;
 
 /** Whether a job with a key is unfinished and has one of the key's slots. */
 export const HAS_SLOT = `state in ('waiting', 'waiting-time', 'running')`;
@@ -93,7 +93,11 @@ export const queueSchema = (tables: Tables): MigrationStep[] => [
     error json`,
   ),
   identitySequence(tables.queueJob),
-  index('quorate_queue_job_line', tables.queueJob, `(key, ${QUEUE_NAME}, ${TURN}, seq) where state = 'waiting-key'`),
+  index(
+    'quorate_queue_job_line',
+    tables.queueJob,
+    `(key, ${QUEUE_NAME}, ${LINE_TIME}, seq) where state = 'waiting-key'`,
+  ),
   index('quorate_queue_job_dedupe', tables.queueJob, '(queue, dedupe_key) where dedupe_key is not null', true),
   // Each row asks for the slots of a key to be reassigned.
   table(

@@ -35,7 +35,7 @@ export interface JobRecord {
   readonly key?: string;
   /** How many jobs with this job's `key` may run concurrently. */
   readonly limit?: number;
-  /** `line` while the job waits for a slot of its key, and `slot` while it has one. */
+  /** The key state: `line` while the job waits for a slot of its key, and `slot` while it has one. */
   readonly turn?: 'line' | 'slot';
   /** Set while the sorted set `lines` lists the job among the unfinished jobs of its key. */
   readonly listed?: true;

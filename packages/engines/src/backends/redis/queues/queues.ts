@@ -45,7 +45,7 @@ import { isPlainJob } from '../../support/queues/queue-short-paths.ts';
 import { isFinished, WAITING_STAGES } from '../../support/queues/queue-stages.ts';
 import type { Run } from '../client.ts';
 import type { Script } from '../script.ts';
-import { type RedisSubscriber, turnsOn } from '../subscriber.ts';
+import { type RedisSubscriber, subscriptionOn } from '../subscriber.ts';
 import type { Attach } from './attachments.ts';
 import { type Call, callOf, channelOf, type Input, wholeName } from './calls.ts';
 import { EXCHANGE, EXTEND } from './claim-scripts.ts';
@@ -331,7 +331,7 @@ export class RedisQueues implements QueueStore {
 
   async *wakeups(queue: string, signal: AbortSignal): AsyncGenerator<void, void> {
     if (this.#subscriber === undefined) return yield* this.#local.listen(queue, signal);
-    this.#subscription ??= turnsOn(this.#subscriber, this.#channel);
+    this.#subscription ??= subscriptionOn(this.#subscriber, this.#channel);
     await this.#subscription.start();
     // The first wake-up is unconditional, because jobs may have been added before the subscription started.
     yield;
@@ -348,7 +348,7 @@ export class RedisQueues implements QueueStore {
 
   async *#listen(suffix: string, queue: string, signal: AbortSignal): AsyncGenerator<string | undefined, void> {
     if (this.#subscriber === undefined) return;
-    const subscription = this.#announcements.get(suffix) ?? turnsOn(this.#subscriber, this.#channel + suffix);
+    const subscription = this.#announcements.get(suffix) ?? subscriptionOn(this.#subscriber, this.#channel + suffix);
     this.#announcements.set(suffix, subscription);
     await subscription.start();
     yield undefined;

@@ -23,7 +23,7 @@ import type { ReleaseSubscription } from '../../support/leases/release-subscript
 import type { Run } from '../client.ts';
 import { QueueDirectory } from '../queues/directory.ts';
 import type { Script } from '../script.ts';
-import { type RedisSubscriber, turnsOn } from '../subscriber.ts';
+import { type RedisSubscriber, subscriptionOn } from '../subscriber.ts';
 import { OUTDATED, SMALL_BODY_LENGTH, streamKeys } from './layout.ts';
 import * as scripts from './scripts.ts';
 
@@ -214,7 +214,7 @@ export class RedisStreams implements StreamStore {
 
   async *wakeups(stream: string, signal: AbortSignal): AsyncGenerator<StreamNews | undefined, void> {
     if (this.#subscriber === undefined) return yield* this.#local.listen(stream, signal);
-    this.#subscription ??= turnsOn(this.#subscriber, this.#channel);
+    this.#subscription ??= subscriptionOn(this.#subscriber, this.#channel);
     await this.#subscription.start();
     // Events may have been appended before the subscription.
     yield undefined;

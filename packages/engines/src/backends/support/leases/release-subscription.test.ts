@@ -6,45 +6,45 @@ interface Listening {
   ended(): void;
 }
 
-function listened(): { readonly turns: ReleaseSubscription; readonly all: Listening[] } {
+function listened(): { readonly subscription: ReleaseSubscription; readonly all: Listening[] } {
   const all: Listening[] = [];
-  const turns = new ReleaseSubscription(async (hear, ended) => all.push({ hear, ended }));
-  return { turns, all };
+  const subscription = new ReleaseSubscription(async (hear, ended) => all.push({ hear, ended }));
+  return { subscription, all };
 }
 
 test('a waiter that starts listening a moment late is still notified', async () => {
-  const { turns, all } = listened();
+  const { subscription, all } = listened();
   const { signal } = new AbortController();
-  const first = turns.of('a', signal).next();
+  const first = subscription.of('a', signal).next();
   await Promise.resolve();
   all[0]!.hear('b');
-  expect(await turns.of('b', signal).next()).toEqual({ value: undefined, done: false });
+  expect(await subscription.of('b', signal).next()).toEqual({ value: undefined, done: false });
   all[0]!.hear('a');
   expect(await first).toEqual({ value: undefined, done: false });
-  expect([all.length, turns.isLive]).toEqual([1, true]);
+  expect([all.length, subscription.isLive]).toEqual([1, true]);
 });
 
 test('an ended connection ends all listeners once, and the next waiter subscribes again', async () => {
-  const { turns, all } = listened();
+  const { subscription, all } = listened();
   const { signal } = new AbortController();
-  const waiting = turns.of('a', signal).next();
+  const waiting = subscription.of('a', signal).next();
   await new Promise(setImmediate);
   all[0]!.ended();
   expect(await waiting).toEqual({ value: undefined, done: true });
-  expect(turns.isLive).toBe(false);
-  const again = turns.of('a', signal).next();
+  expect(subscription.isLive).toBe(false);
+  const again = subscription.of('a', signal).next();
   await new Promise(setImmediate);
   all[0]!.ended();
-  expect([all.length, turns.isLive]).toEqual([2, true]);
+  expect([all.length, subscription.isLive]).toEqual([2, true]);
   all[1]!.hear('a');
   expect(await again).toEqual({ value: undefined, done: false });
 });
 
-test('after a missed turn, waiters poll faster until a notification arrives', () => {
-  const { turns, all } = listened();
-  void turns.of('a', new AbortController().signal).next();
-  turns.missed();
-  expect(turns.pauseMaxMs).toBe(150);
+test('after a missed handover, waiters poll faster until a notification arrives', () => {
+  const { subscription, all } = listened();
+  void subscription.of('a', new AbortController().signal).next();
+  subscription.missed();
+  expect(subscription.pauseMaxMs).toBe(150);
   all[0]!.hear('a');
-  expect(turns.pauseMaxMs).toBe(500);
+  expect(subscription.pauseMaxMs).toBe(500);
 });

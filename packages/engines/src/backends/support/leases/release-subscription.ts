@@ -6,17 +6,17 @@ import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { Warnings } from '../../../runtime/warnings.ts';
 
 /**
- * Starts listening, and calls `notify` with each attempt whose turn has come. Calls `ended` when no more messages will
+ * Starts listening, and calls `notify` with each attempt that is next. Calls `ended` when no more messages will
  * arrive, for example because the connection broke. It is called again after that, and after a rejection.
  */
 export type Subscribe = (notify: (attempt: string) => void, ended: () => void) => Promise<unknown>;
 
 /** A notified waiter must accept the lease within this time. After that, any process can acquire it. */
-export const TURN_MS = 250;
+export const HANDOVER_MS = 250;
 /** Subscribed waiters still poll at this interval, because a message may be lost or the first waiter may be dead. */
-export const TURN_MISSED_MS = 500;
-/** A waiter that receives no notifications must poll at least once per turn. */
-const UNNOTIFIED_POLL_MS = 0.6 * TURN_MS;
+export const HANDOVER_MISSED_MS = 500;
+/** A waiter that receives no notifications must poll at least once per handover. */
+const UNNOTIFIED_POLL_MS = 0.6 * HANDOVER_MS;
 
 /** This many recent messages are kept for waiters that start listening a moment late. */
 const EARLY_MAX = 1000;
@@ -41,7 +41,7 @@ export class ReleaseSubscription {
   #subscribed: Promise<unknown> | undefined;
   #isLive = false;
   #received = 0;
-  #hasMissedTurn = false;
+  #hasMissedHandover = false;
   #consecutiveFailures = 0;
   #lastFailure: { readonly error: unknown; readonly at: number } | undefined;
 
@@ -63,12 +63,12 @@ export class ReleaseSubscription {
 
   /** The longest time between two polls of a waiter. */
   get pauseMaxMs(): number {
-    return this.#hasMissedTurn ? UNNOTIFIED_POLL_MS : TURN_MISSED_MS;
+    return this.#hasMissedHandover ? UNNOTIFIED_POLL_MS : HANDOVER_MISSED_MS;
   }
 
   /** Reports that a waiter has lost its queue position. The connection may be dead, or lead through a pooler. */
   missed(): void {
-    this.#hasMissedTurn = true;
+    this.#hasMissedHandover = true;
   }
 
   /** Makes the next waiter subscribe again, with the same `notify` function. */
@@ -84,7 +84,7 @@ export class ReleaseSubscription {
     await this.#subscribed;
   }
 
-  /** Yields whenever it is the turn of `attempt`. Ends with the subscription. */
+  /** Yields whenever `attempt` is next. Ends with the subscription. */
   of(attempt: string, signal: AbortSignal): AsyncGenerator<void, void> {
     return this.detailsOf(attempt, signal) as AsyncGenerator<void, void>;
   }
@@ -134,7 +134,7 @@ export class ReleaseSubscription {
 
   readonly #notify = (message: string): void => {
     const [attempt = '', detail] = message.split('\0');
-    this.#hasMissedTurn = false;
+    this.#hasMissedHandover = false;
     this.#received += 1;
     if (!this.#notifier.notify(attempt, detail)) this.#early.set(attempt, true);
   };

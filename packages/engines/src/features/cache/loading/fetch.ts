@@ -213,7 +213,7 @@ export class Fetch<V> {
     }
     this.#firstRevision ??= stored?.revision ?? 0n;
     if (context.env.clock.monotonic() - this.#startedAt > loadMs) {
-      // The key is invalidated, or goes stale, faster than a value can be loaded and seen. Instances would take turns.
+      // The key is invalidated, or goes stale, faster than a value can be loaded and seen. Instances would alternate.
       const wasMissed =
         record?.isForgotten === true || (stored !== undefined && stored.revision !== this.#firstRevision);
       if (wasMissed && record?.failure === undefined) return refill.alone(this.#request, INVALIDATED, freshMs, copy);

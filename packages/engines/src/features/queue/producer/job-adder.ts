@@ -49,7 +49,7 @@ export class JobAdder<In, Tx> {
       const { tx } = options;
       const add = (): Promise<AddedIds> =>
         this.#schema === undefined ? this.#producer.add(jobs, tx, this.#intake()) : this.#addSettled(job, tx);
-      return this.#inTurn(jobs, tx, add, job.data.length).then((ids) => addedId(job, ids[0]));
+      return this.#inOrder(jobs, tx, add, job.data.length).then((ids) => addedId(job, ids[0]));
     } catch (error) {
       return Promise.reject(error);
     }
@@ -69,7 +69,7 @@ export class JobAdder<In, Tx> {
       return settled.length === 0 ? [] : this.#producer.add(settled, tx, this.#intake());
     };
     const length = distinct.reduce((sum, { data }) => sum + data.length, 0);
-    const ids = await this.#inTurn(distinct, tx, add, length);
+    const ids = await this.#inOrder(distinct, tx, add, length);
     return positions.map((position) => addedId(distinct[position]!, ids[position]));
   }
 
@@ -91,7 +91,7 @@ export class JobAdder<In, Tx> {
    * application's call already, or limits its own concurrency.
    */
   addJobs(jobs: readonly NewQueueJob[], tx?: Tx): Promise<AddedIds> {
-    return this.#inTurn(jobs, tx, () => this.#producer.add(jobs, tx));
+    return this.#inOrder(jobs, tx, () => this.#producer.add(jobs, tx));
   }
 
   #newJobs(entries: readonly QueueEntry<In>[]): NewQueueJob[] {
@@ -126,7 +126,7 @@ export class JobAdder<In, Tx> {
    *
    * @param length The number of characters in the payloads. If it is set, throws if too many calls are pending.
    */
-  #inTurn<T>(jobs: readonly NewQueueJob[], tx: Tx | undefined, add: () => Promise<T>, length?: number): Promise<T> {
+  #inOrder<T>(jobs: readonly NewQueueJob[], tx: Tx | undefined, add: () => Promise<T>, length?: number): Promise<T> {
     return this.#context.state(PendingAdds).run(tx === undefined ? sequencesOf(this.#name, jobs) : [], add, length);
   }
 }

@@ -34,7 +34,7 @@ const HEAD_START_SHARE = 1 / 50;
 interface Call {
   jobsLeft: number;
   /** The permission from `Suspects.tryEnter` to run this call. Disposing of it tells `Suspects` that the call ended. */
-  readonly turn: Disposable | undefined;
+  readonly permission: Disposable | undefined;
 }
 
 export class ClaimedJobs<Tx> {
@@ -162,7 +162,7 @@ export class ClaimedJobs<Tx> {
 
   /** Forgets all jobs and stops the timer. Any remaining claims are not released, so they expire. */
   clear(): void {
-    for (const { turn } of this.#running.values()) turn?.[Symbol.dispose]();
+    for (const { permission } of this.#running.values()) permission?.[Symbol.dispose]();
     for (const stage of [this.#prefetched, this.#isolating, this.#running]) stage.clear();
     this.ended.length = 0;
     this.#endTrial();
@@ -257,8 +257,9 @@ export class ClaimedJobs<Tx> {
       }
       let crashes = 0;
       for (const { job } of attempts) crashes = Math.max(crashes, job.crashes);
-      const turn = this.#suspects.tryEnter(crashes, settings.ttlMs, this.#onRetry);
-      if (turn !== undefined) this.#start(attempts, turn, crashes < SUSPECT_CRASHES ? 0 : this.#headStartMs());
+      const permission = this.#suspects.tryEnter(crashes, settings.ttlMs, this.#onRetry);
+      if (permission !== undefined)
+        this.#start(attempts, permission, crashes < SUSPECT_CRASHES ? 0 : this.#headStartMs());
       else {
         // The process may not start these jobs now, because it is running a suspect. Release them: another worker may
         // be able to run them, and a crash of this process would count against them.
@@ -299,8 +300,8 @@ export class ClaimedJobs<Tx> {
     return attempts;
   }
 
-  #start(attempts: readonly Attempt<Tx>[], turn: Disposable | undefined, delayMs = 0): void {
-    const call: Call = { jobsLeft: attempts.length, turn };
+  #start(attempts: readonly Attempt<Tx>[], permission: Disposable | undefined, delayMs = 0): void {
+    const call: Call = { jobsLeft: attempts.length, permission };
     this.#calls++;
     for (const attempt of attempts) {
       this.#prefetched.delete(attempt);
@@ -357,7 +358,7 @@ export class ClaimedJobs<Tx> {
     if (!this.#running.delete(attempt) && !this.#prefetched.delete(attempt) && !this.#isolating.delete(attempt)) return;
     if (call !== undefined && --call.jobsLeft === 0) {
       this.#calls--;
-      call.turn?.[Symbol.dispose]();
+      call.permission?.[Symbol.dispose]();
       this.#onFreeSlot?.();
     }
     if (attempt === this.#trial?.attempt) this.#trial.end(outcome);

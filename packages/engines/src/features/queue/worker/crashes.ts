@@ -16,7 +16,7 @@ const CRASHES_MIN = 5;
  * that crashes its process late outlasts every isolation, so without this limit it would never be blamed.
  */
 export const SHARED_CRASHES_MAX = 3;
-/** A job is noted as long after this share of its turn, so that the note is stored before the next suspect starts. */
+/** A job is noted as long after this share of its time slice, so that the note is stored before the next begins. */
 const LONG_SHARE = 0.8;
 
 type Counts = Pick<ClaimedQueueJob, 'attempt' | 'crashes'>;

@@ -10,7 +10,7 @@
 
 import type { QueueOutcome } from '../../../ports/queue-store.ts';
 import { sleepUnlessAborted } from '../../../runtime/async/time.ts';
-import { type IsolatedTurn, Suspects } from '../../../runtime/handlers/suspects.ts';
+import { type IsolatedPermission, Suspects } from '../../../runtime/handlers/suspects.ts';
 import type { IsolationNote } from '../../queue-jobs/new-jobs.ts';
 import type { Attempt } from './attempt.ts';
 import { noteOf, roundsOf, SHARED_CRASHES_MAX } from './crashes.ts';
@@ -22,7 +22,7 @@ export class Trial<Tx> implements Disposable {
   readonly #ended = new AbortController();
   /** The note with which the job was claimed, until the job starts. */
   #previous: IsolationNote | undefined;
-  #turn: IsolatedTurn | undefined;
+  #permission: IsolatedPermission | undefined;
 
   /**
    * @param reservation From `Suspects.tryOpenTrial`.
@@ -56,15 +56,15 @@ export class Trial<Tx> implements Disposable {
     }
     await this.#isolate();
     // Work that has ignored its signal would need a trial of its own after one more crash, so it may finish first.
-    if (this.#turn?.isolation.isAlone === false && suspects.crashedCount > 1 && rounds === 0) {
-      this.#turn[Symbol.dispose]();
+    if (this.#permission?.isolation.isAlone === false && suspects.crashedCount > 1 && rounds === 0) {
+      this.#permission[Symbol.dispose]();
       await suspects.afterCrashedWork(signal);
       await this.#isolate();
     }
     if (signal.aborted) return 'undecided';
     await freeSlot();
     if (signal.aborted) return 'undecided';
-    const { isolation } = this.#turn!;
+    const { isolation } = this.#permission!;
     this.#previous = undefined;
     history.isolation = noteOf(job, rounds + 1, isolation.isAlone);
     isolation.beforeLapse = async () => {
@@ -84,19 +84,19 @@ export class Trial<Tx> implements Disposable {
 
   [Symbol.dispose](): void {
     this.#ended.abort();
-    if (this.#turn !== undefined) this.#turn.isolation.beforeLapse = undefined;
+    if (this.#permission !== undefined) this.#permission.isolation.beforeLapse = undefined;
     this.#reservation[Symbol.dispose]();
-    this.#turn?.[Symbol.dispose]();
+    this.#permission?.[Symbol.dispose]();
   }
 
   async #isolate(): Promise<void> {
     const { context, settings } = this.attempt.config;
     const { signal } = this.#ended;
-    this.#turn = await Suspects.of(context.env).isolate({
+    this.#permission = await Suspects.of(context.env).isolate({
       ttlMs: settings.ttlMs,
       isLastChance: false,
       signals: [signal],
     });
-    if (signal.aborted) this.#turn?.[Symbol.dispose]();
+    if (signal.aborted) this.#permission?.[Symbol.dispose]();
   }
 }

@@ -25,7 +25,7 @@ interface Isolated {
   readonly partition: number;
   readonly cancel: AbortController;
   /** Set once the partition may be claimed. */
-  turn?: Disposable | undefined;
+  permission?: Disposable | undefined;
 }
 
 export class Admission implements Disposable {
@@ -48,11 +48,11 @@ export class Admission implements Disposable {
     if (crashes >= CRASHES_MAX) return ADMITTED;
     if (!isLastAttempt(crashes)) return this.#suspects.tryEnter(crashes, ttlMs, this.#startRound);
     this.#isolated ??= this.#isolate(partition, ttlMs);
-    return this.#isolated.partition === partition && this.#isolated.turn !== undefined ? ADMITTED : undefined;
+    return this.#isolated.partition === partition && this.#isolated.permission !== undefined ? ADMITTED : undefined;
   }
 
   beforeRound(): void {
-    this.#wasReady = this.#isolated?.turn !== undefined;
+    this.#wasReady = this.#isolated?.permission !== undefined;
   }
 
   /**
@@ -72,15 +72,15 @@ export class Admission implements Disposable {
     const isolated = this.#isolated;
     this.#isolated = undefined;
     isolated?.cancel.abort();
-    isolated?.turn?.[Symbol.dispose]();
+    isolated?.permission?.[Symbol.dispose]();
   }
 
   #isolate(partition: number, ttlMs: number): Isolated {
     const isolated: Isolated = { partition, cancel: new AbortController() };
     const { signal } = isolated.cancel;
-    void this.#suspects.isolate({ ttlMs, isLastChance: true, signals: [signal] }).then((turn) => {
-      if (signal.aborted) return turn?.[Symbol.dispose]();
-      isolated.turn = turn;
+    void this.#suspects.isolate({ ttlMs, isLastChance: true, signals: [signal] }).then((permission) => {
+      if (signal.aborted) return permission?.[Symbol.dispose]();
+      isolated.permission = permission;
       this.#startRound();
     });
     return isolated;

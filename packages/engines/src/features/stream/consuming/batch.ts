@@ -73,7 +73,7 @@ export interface Claim {
   /** Events older than this time are skipped. Set if a seek has moved the group to a future time. */
   readonly notBeforeMs: number | undefined;
   /** The permission to run the batch, from `Admission.admit`. Dispose of it when the batch has ended. */
-  readonly turn: Disposable | undefined;
+  readonly permission: Disposable | undefined;
 }
 
 export class Batch<Tx> implements HandlerRun {
@@ -193,7 +193,7 @@ export class Batch<Tx> implements HandlerRun {
   #end(outcome: Cursor): void {
     if (this.outcome !== undefined) return;
     [this.outcome, this.endedAt] = [outcome, this.#now];
-    for (const each of [this.#renewal, this.#timer, this.#claim.turn]) each?.[Symbol.dispose]();
+    for (const each of [this.#renewal, this.#timer, this.#claim.permission]) each?.[Symbol.dispose]();
     this.#onEnd();
   }
 

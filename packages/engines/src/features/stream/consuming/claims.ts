@@ -41,7 +41,7 @@ export const isLone = (candidates: readonly Candidate[], offsets: readonly numbe
   candidates.length === 1 && offsets[candidates[0]!.slot] === candidates[0]!.value.offset + 1;
 
 /** Sorts partitions so that the least recently served comes first. */
-export const inTurn = (candidates: readonly Candidate[]): Candidate[] =>
+export const byLastServed = (candidates: readonly Candidate[]): Candidate[] =>
   candidates.toSorted((a, b) => (a.value.servedAtMs ?? 0) - (b.value.servedAtMs ?? 0));
 
 export interface ClaimTerms {

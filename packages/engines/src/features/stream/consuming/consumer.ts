@@ -315,7 +315,7 @@ export class Consumer<Tx> implements StreamConsumer {
     const { results, snapshot } = await log
       .exchange(view.snapshot, [...own, ...others], wakes, this.#cursors.selections(slots))
       .catch((error: unknown) => {
-        for (const { turn } of changes) turn?.[Symbol.dispose]();
+        for (const { permission } of changes) permission?.[Symbol.dispose]();
         throw error;
       });
     const { header } = snapshot ?? view.snapshot;
@@ -324,7 +324,7 @@ export class Consumer<Tx> implements StreamConsumer {
       const result = results[index]!;
       if (result !== false) this.#onWritten(change, own[index]!.version, result, view, offsets);
       else if (header.version === view.snapshot.header.version) this.#planner.onConflict(change);
-      else change.turn?.[Symbol.dispose]();
+      else change.permission?.[Symbol.dispose]();
     }
     if (changes.length > 0) this.#workedAt = this.#state.now;
     if (changes.length > 0 && this.#state.isWorking) this.#keepUp();
@@ -365,7 +365,7 @@ export class Consumer<Tx> implements StreamConsumer {
    * @param offsets The last offset of each partition, as far as known.
    */
   #onWritten(
-    { cursor: planned, turn }: Change,
+    { cursor: planned, permission }: Change,
     version: number,
     result: Exclude<StreamWriteResult, false>,
     { snapshot, sentAt }: View,
@@ -377,10 +377,10 @@ export class Consumer<Tx> implements StreamConsumer {
     const range = cursor.value.claim && rangeOf(cursor, offsets[cursor.slot]!, this.#config.settings);
     // No batch starts if the write was not a claim, or if the claimed partition has no unread events. The latter
     // happens after an outdated wake-up, and the next round releases that claim.
-    if (range === undefined || range.limit < 1) return turn?.[Symbol.dispose]();
+    if (range === undefined || range.limit < 1) return permission?.[Symbol.dispose]();
     const events = result === true ? undefined : result;
     const { notBeforeMs } = this.#group!;
-    const claim = { cursor, sentAt, nowMs: snapshot.state.nowMs, range, notBeforeMs, turn };
+    const claim = { cursor, sentAt, nowMs: snapshot.state.nowMs, range, notBeforeMs, permission };
     this.#state.batches.set(
       cursor.slot,
       new Batch(this.#config, claim, events, this.#state.draining.signal, this.#startRound),

@@ -12,7 +12,7 @@ import {
   type Snapshot,
   type Versioned,
 } from '../storage/records.ts';
-import { claimableAtMs, inTurn } from './claims.ts';
+import { byLastServed, claimableAtMs } from './claims.ts';
 
 /**
  * Limits how many cursors a round reloads for partitions that it cannot claim yet, because they are claimed, stopped or
@@ -89,7 +89,7 @@ export class KnownCursors {
     const waiting = unread
       .filter((cursor) => !isReady(cursor))
       .sort((a, b) => this.#loadedIn[a.slot]! - this.#loadedIn[b.slot]!);
-    const likely = [...inTurn(unread.filter(isReady)).slice(0, room + 1), ...waiting.slice(0, WAITING_MAX)];
+    const likely = [...byLastServed(unread.filter(isReady)).slice(0, room + 1), ...waiting.slice(0, WAITING_MAX)];
     return [...slots, ...(scope === 'unread' ? unread : likely).map(({ slot }) => slot)];
   }
 

@@ -10,7 +10,7 @@ import {
 } from '../storage/records.ts';
 import type { Admission } from './admission.ts';
 import type { ConsumerConfig } from './batch.ts';
-import { type Candidate, claimableAtMs, claimed, gatheringMs, inTurn, isLone } from './claims.ts';
+import { byLastServed, type Candidate, claimableAtMs, claimed, gatheringMs, isLone } from './claims.ts';
 import type { ConsumerState } from './consumer-state.ts';
 import type { KnownCursors } from './known-cursors.ts';
 import { mustShare, requestWrites } from './sharing.ts';
@@ -21,7 +21,7 @@ const BLOCKED_MS = 250;
 /** A planned write of a cursor. If the new value has a claim, a successful write starts a batch. */
 export interface Change {
   readonly cursor: Versioned<Cursor>;
-  readonly turn?: Disposable | undefined;
+  readonly permission?: Disposable | undefined;
 }
 
 export class RoundPlanner<Tx> {
@@ -57,7 +57,7 @@ export class RoundPlanner<Tx> {
     // Waiting for more events makes batches fuller, and so saves requests. Do not wait on an in-process backend.
     // Requests cost nothing there, and the delay would force tests with fake timers to advance the clock.
     const gathers = log.context.backend.isInProcess !== true && !isLone(free, offsets);
-    const ready = inTurn(gathers ? free.filter((cursor) => this.#hasGathered(cursor, snapshot)) : free);
+    const ready = byLastServed(gathers ? free.filter((cursor) => this.#hasGathered(cursor, snapshot)) : free);
     const request = snapshot.record<Request>(renewalsOf(group.name), offsets.length);
     const most = Math.min(this.#state.room, ready.length);
     const shares =
@@ -67,9 +67,9 @@ export class RoundPlanner<Tx> {
       if (claims === most - Number(shares)) break;
       const through = Math.min(offsets[cursor.slot]!, cursor.value.offset + settings.sizeMax);
       const value = claimed(cursor.value, { consumer: this.#state.id, nowMs, ttlMs: settings.ttlMs, through });
-      const turn = this.#admission.admit(cursor.slot, value.crashes ?? 0, settings.ttlMs);
-      if (turn === undefined) continue;
-      changes.set(cursor.slot, { cursor: { ...cursor, value }, turn });
+      const permission = this.#admission.admit(cursor.slot, value.crashes ?? 0, settings.ttlMs);
+      if (permission === undefined) continue;
+      changes.set(cursor.slot, { cursor: { ...cursor, value }, permission });
       claims += 1;
     }
     // This consumer has left a partition unclaimed, because another one asked for it in `request`. That consumer may
@@ -90,8 +90,8 @@ export class RoundPlanner<Tx> {
    * Handles a write that the store has refused. Usually another consumer wrote the cursor first, and the next round
    * loads its new version. If the version is unchanged, the cursor is locked, and is left alone for `BLOCKED_MS`.
    */
-  onConflict({ cursor, turn }: Change): void {
-    turn?.[Symbol.dispose]();
+  onConflict({ cursor, permission }: Change): void {
+    permission?.[Symbol.dispose]();
     this.#blocked.set(cursor.slot, { version: cursor.version, until: this.#state.now + BLOCKED_MS });
     this.#cursors.suspect(cursor.slot);
     this.#state.roundAt = Number.NEGATIVE_INFINITY;

@@ -36,12 +36,12 @@ with promoted as (
   select seq, key from oldest_hints union (
     select seq, key from quorate_queue_hint where (queue || '') = $1 and priority > (select min(priority) from oldest_hints)
       and (select count(*) from oldest_hints) = 1000 order by priority desc limit (select 1000::bigint))
-), turn as (
+), advanced as (
   insert into quorate_queue as current (name, epoch) select $1, 1 where exists (select from due_hints)
   on conflict (name) do update set epoch = current.epoch + 1 where current.epoch = (select epoch from quorate_queue where name = $1)
   returning 1
 ), candidates as materialized (
-  select next.id, keys.key from (select distinct key from due_hints where exists (select from turn)) keys,
+  select next.id, keys.key from (select distinct key from due_hints where exists (select from advanced)) keys,
     lateral (select key_slots from quorate_queue_job where key = keys.key and (queue || '') = $1 and state = 'waiting-key' and (case when key_slots > 1 then due_at else '-infinity' end) <= statement_timestamp() order by (case when key_slots > 1 then due_at else '-infinity' end), seq limit 1) head,
     lateral (
       (select id from quorate_queue_job where key = keys.key and (queue || '') = $1 and state = 'waiting-key' and (case when key_slots > 1 then due_at else '-infinity' end) <= statement_timestamp() and head.key_slots = 1 order by (case when key_slots > 1 then due_at else '-infinity' end), seq limit greatest(0, head.key_slots - (select count(*) from quorate_queue_job where key = keys.key and (queue || '') = $1 and (state in ('waiting', 'waiting-time', 'running') or keeps_slot)))) union all
@@ -53,7 +53,7 @@ with promoted as (
   update quorate_queue_job set state = case when due_at > statement_timestamp() then 'waiting-time' else 'waiting' end, due_at = greatest(due_at, statement_timestamp())
   where id = any (array(select id from unlocked where state = 'waiting-key'))
 ), consumed as (
-  delete from quorate_queue_hint where seq = any (array(select seq from due_hints where exists (select from turn) and not starts_with(key, '␁pin ')))
+  delete from quorate_queue_hint where seq = any (array(select seq from due_hints where exists (select from advanced) and not starts_with(key, '␁pin ')))
 ), postponed as (
   insert into quorate_queue_hint (queue, key, due_at)
   select distinct $1, key, statement_timestamp() + 100::float8 * interval '1 millisecond' from candidates where id not in (select id from unlocked)

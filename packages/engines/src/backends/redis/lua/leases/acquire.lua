@@ -4,7 +4,7 @@
 -- Returns the token. If the lease is held, returns its remaining time, its token, and 1 if the attempt has just joined
 -- the queue.
 --
--- Needs next-token.lua, and from TypeScript: TURN_MISSED_MS.
+-- Needs next-token.lua, and from TypeScript: HANDOVER_MISSED_MS.
 
 -- A full server refuses a script only until its first write, and never refuses this one, which deletes nothing.
 if ARGV[4] == '1' then redis.call('hdel', KEYS[1], '') end
@@ -17,14 +17,14 @@ if owner and owner ~= ARGV[1] then
     local time = redis.call('time')
     local at = string.format('%.0f', time[1] * 1000000 + time[2])
     joined = redis.call('zadd', KEYS[3], 'nx', at, ARGV[1])
-    redis.call('pexpire', KEYS[3], string.format('%.0f', math.max(tonumber(ARGV[2]), 4 * TURN_MISSED_MS)))
+    redis.call('pexpire', KEYS[3], string.format('%.0f', math.max(tonumber(ARGV[2]), 4 * HANDOVER_MISSED_MS)))
   end
   return {false, redis.call('pttl', KEYS[1]), token, joined}
 end
 if not owner then
   token = grown(KEYS[2])
   redis.call('hset', KEYS[1], 'owner', ARGV[1], 'token', token)
-  -- The lease was not handed over, so leave the queue. A stale entry would get another turn.
+  -- The lease was not handed over, so leave the queue. A stale entry would get another handover.
   if ARGV[3] == 'told' and redis.call('zrem', KEYS[3], ARGV[1]) == 1 and redis.call('exists', KEYS[3]) == 1 then
     redis.call('hset', KEYS[1], 'awaited', '1')
   end

@@ -1,7 +1,7 @@
 -- KEYS: lease, waiting, last. ARGV: attempt, channel. The lease is handed to the first waiter, which must claim it
--- within its turn. Returns 2 if only polling waiters remain.
+-- in time. Returns 2 if only polling waiters remain.
 --
--- Needs next-token.lua, and from TypeScript: TURN_MS.
+-- Needs next-token.lua, and from TypeScript: HANDOVER_MS.
 
 local owner, awaited = unpack(redis.call('hmget', KEYS[1], 'owner', 'awaited'))
 if owner ~= ARGV[1] then return redis.call('zrem', KEYS[2], ARGV[1]) end
@@ -14,5 +14,5 @@ if not first or type(redis.pcall('publish', ARGV[2], first)) ~= 'number' then re
 redis.call('zrem', KEYS[2], first)
 redis.call('hset', KEYS[1], 'owner', first, 'token', grown(KEYS[3]))
 if redis.call('exists', KEYS[2]) == 1 then redis.call('hset', KEYS[1], 'awaited', '1') end
-redis.call('pexpire', KEYS[1], TURN_MS)
+redis.call('pexpire', KEYS[1], HANDOVER_MS)
 return 1

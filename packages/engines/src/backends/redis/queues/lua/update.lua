@@ -19,7 +19,7 @@ for _, job in ipairs(load(input.ids)) do
   if job and job.stage ~= 'running' and not hasEnded(job) then
     count = count + 1
     if input.priority then setPriority(job, input.priority) end
-    if due and due > now and job.key and job.limit > 1 then setTurn(job, nil) end
+    if due and due > now and job.key and job.limit > 1 then setKeyState(job, nil) end
     if due and math.max(due, job.due) > now then schedule(job, due) end
   end
 end

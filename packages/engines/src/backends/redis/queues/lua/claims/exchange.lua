@@ -34,7 +34,7 @@ local function settle(job, outcome)
   if kind == 'fail' then return finish(job, 'dead', outcome.keepsSlot and job.limit == 1) end
   job.version = outcome.version or job.version
   local yieldsSlot = kind == 'retry' or (outcome.yieldsSlot and outcome.delayMs > 0)
-  if yieldsSlot and job.key and job.limit > 1 then setTurn(job, nil) end
+  if yieldsSlot and job.key and job.limit > 1 then setKeyState(job, nil) end
   schedule(job, now + outcome.delayMs, kind == 'release' and outcome.delayMs == 0 and seqOf(job))
   if outcome.dedupeKey and job.attempt == 0 and redis.call('hsetnx', DEDUPE, outcome.dedupeKey, idOf(job.ref)) == 1 then
     job.dedupe = outcome.dedupeKey

@@ -27,7 +27,7 @@ local function delete(stage, refs, keepsIds)
         setPhase(job, nil)
         setTerms(job, nil)
       end
-      setTurn(job, nil)
+      setKeyState(job, nil)
       if job.key and stage == 'dead' then listAsDead(job, false) end
     end
     if job and job.named and keepsIds then

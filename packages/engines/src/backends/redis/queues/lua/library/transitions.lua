@@ -80,12 +80,12 @@ local function writeLine(job, isInLine)
   if job.limit > 1 then write(RANKS, lineOf(job.key) .. orderOf(job), isInLine and '0') end
 end
 
-local function setTurn(job, turn)
-  if job.turn == turn then return end
+local function setKeyState(job, state)
+  if job.turn == state then return end
   if not slotChanges[job.key] then touched[#touched + 1] = job.key end
   slotChanges[job.key] = (slotChanges[job.key] or 0) - (job.turn == 'slot' and 1 or 0)
-  if turn == 'line' or job.turn == 'line' then writeLine(job, turn == 'line') end
-  job.turn = turn
+  if state == 'line' or job.turn == 'line' then writeLine(job, state == 'line') end
+  job.turn = state
 end
 
 local function firstIn(index, prefix, count)
@@ -113,7 +113,7 @@ local function schedule(job, due, place)
   if job.terms and job.phase ~= 'open' then setPhase(job, 'open') end
   if job.key and not job.listed then setListed(job, true) end
   local needsSlot = job.key and job.turn ~= 'slot'
-  if needsSlot then setTurn(job, (due <= now or job.limit == 1) and 'line' or nil) end
+  if needsSlot then setKeyState(job, (due <= now or job.limit == 1) and 'line' or nil) end
   if due > now then
     earliest = math.min(earliest or due, due)
     return move(job, 'delayed', due)
@@ -135,7 +135,7 @@ local function finish(job, stage, keepsSlot, ending)
   move(job, stage, now)
   job.claim = nil
   freeDedupeKey(job)
-  if not keepsSlot then setTurn(job, nil) end
+  if not keepsSlot then setKeyState(job, nil) end
 end
 
 local function idInLine(line, member) return string.sub(member, #line + SEQ_DIGITS + 1, #line + SEQ_DIGITS + 24) end
