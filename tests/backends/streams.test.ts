@@ -4,7 +4,7 @@ import { postgres } from '@quorate/engines/postgres';
 import { redis } from '@quorate/engines/redis';
 import { Redis } from 'ioredis';
 import pg from 'pg';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { PostgresServer, postgresPrograms } from '../servers/postgres-server.fixture.ts';
 import { RedisServer, redisPrograms } from '../servers/redis-server.fixture.ts';
 
@@ -195,6 +195,43 @@ describe.skipIf(programs === undefined)('streams on PostgreSQL', () => {
     expect((await pool.query(rows)).rows).toEqual(before);
   });
 
+  test('a batch is retried if its handler rolls back complete() and returns', async () => {
+    const [stream, tx] = [open('rolled back'), await begin()];
+    await stream.append(entries('invoice'));
+    const seen: string[] = [];
+    stream.consumeBatches(
+      'view',
+      async (events, batch) => {
+        if (seen.push(...events.map(({ body }) => body)) > 1) return;
+        await batch.complete(tx);
+        await tx.query('rollback');
+      },
+      { ...QUICK, retryDelayMs: () => 1 },
+    );
+    await expect.poll(() => stream.groups(), WAIT).toMatchObject([{ lag: 0 }]);
+    expect(seen).toEqual(['invoice', 'invoice']);
+  });
+
+  test('the cursors that a consumer loads for each batch do not grow with the partitions', async () => {
+    await using shared = postgres(pool, { onWarning() {} });
+    const stream = shared.stream<number>('wide', { partitions: 128 });
+    const events = Array.from({ length: 1000 }, (_, body) => ({ key: `${body}`, body }));
+    await stream.append(events);
+    // This gives each partition a cursor.
+    await stream.consumeBatches('view', () => {}, { concurrentMax: 64 }).stopWhenCaughtUp();
+    await stream.append(events);
+    const store = shared.backend.streams!;
+    const [loads, exchanges] = [vi.spyOn(store, 'load'), vi.spyOn(store as Required<typeof store>, 'exchange')];
+    let batches = 0;
+    await stream.consumeBatches('view', () => void batches++).stopWhenCaughtUp();
+    const states = [
+      ...(await Promise.all(loads.mock.results.map(({ value }) => value))),
+      ...(await Promise.all(exchanges.mock.results.map(async ({ value }) => (await value).state))),
+    ];
+    const cursors = states.reduce((sum, { records }) => sum + records.length, 0);
+    expect(cursors / batches).toBeLessThan(32);
+  });
+
   test('a consumer that is paused after it has written its cursor delays only that partition', async () => {
     const [stream, seen] = [open('paused'), [] as string[]];
     await stream.append(entries('held'));
@@ -241,6 +278,17 @@ describe.skipIf(redisProgram === undefined)('streams on Redis', () => {
     await expect.poll(() => stream.groups(), WAIT).toMatchObject([{ position: 2, lag: 0 }]);
     await stream.delete();
     expect(await client.keys('{quorate/stream/full}:*')).toEqual(['{quorate/stream/full}:records']);
+  });
+
+  test('the server fetches each large body once for a reader', async () => {
+    await using shared = redis(client, { onWarning() {} });
+    const stream = shared.stream<string>('large');
+    const bodies = [...'abcdefgh'].map((letter) => letter.repeat(600_000));
+    for (const body of bodies) await stream.append(entries(body));
+    const fetches = async () => Number(/^cmdstat_hget:calls=(\d+)/m.exec(await client.info('commandstats'))?.[1] ?? 0);
+    const before = await fetches();
+    expect(await bodiesOf(stream)).toEqual(bodies);
+    expect((await fetches()) - before).toBe(bodies.length);
   });
 
   test('a repeated append is ignored after those of other producers, and trimming forgets them all', async () => {

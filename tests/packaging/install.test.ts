@@ -53,6 +53,8 @@ describe('the installation', () => {
     expect(bytes).toBeLessThan(21_000_000);
   });
 
+  test('includes the licence', () => expect(installed('LICENSE')).toContain('Apache License'));
+
   test('exports its manifest', async () => {
     expect(await project.node('manifest.cjs', "console.log(require('quorate/package.json').name)")).toBe('quorate');
   });

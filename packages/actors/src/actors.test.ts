@@ -229,6 +229,41 @@ describe('life cycle', () => {
     });
   });
 
+  test('a shutdown lets a running call finish, although it outlasts the default handOverMs', async () => {
+    const release = latch();
+    const worker = defineActor('worker', {
+      state: () => 0,
+      calls: { work: (self) => release.opened.then(() => (self.signal.aborted ? 'aborted' : ++self.state)) },
+    });
+    const fleet = new Fleet();
+    const a = await fleet.start('a', { worker });
+    const call = a.begin((actors) => actors.worker('x').work());
+    await fleet.wait(50);
+    const closed = a.begin(() => a.shared.close({ jobsMs: 10_000 }));
+    await fleet.wait(7000);
+    await a.run(release.open);
+    expect(await fleet.settle(Promise.all([call, closed]))).toEqual([1, undefined]);
+  });
+
+  test('a burst of slow calls to one actor does not block the event loop until it has ended', async () => {
+    let [sinceIteration, longest] = [0, 0];
+    const busy = defineActor('busy', {
+      state: () => 0,
+      calls: {
+        compute(self) {
+          for (const until = performance.now() + 5; performance.now() < until;);
+          longest = Math.max(longest, ++sinceIteration);
+          return ++self.state;
+        },
+      },
+    });
+    await using shared = memory();
+    const actors = await startActors(shared, { busy });
+    const timer = setInterval(() => (sinceIteration = 0), 1);
+    await Promise.all(times(60, () => actors.busy('x').compute())).finally(() => clearInterval(timer));
+    expect(longest).toBeLessThan(20);
+  });
+
   test('a process recovers after the backend has lost its last commits', async () => {
     const { fleet, a } = await one();
     await a.run((actors) => actors.counter('x').add());

@@ -109,6 +109,22 @@ describe.skipIf(programs === undefined)('the PostgreSQL schema', () => {
     },
   );
 
+  test('the migration of version 11 removes the names that earlier releases write to', async () => {
+    const { owner, open } = await createSchema();
+    await open().prepare();
+    const writes = [
+      'update quorate_queue_job set key_limit = 1',
+      'update quorate_queue_job set claim_id = null',
+      'update quorate_queue_job set started_at = null',
+      'update quorate_stream_event set append_id = null',
+    ];
+    for (const sql of writes) await expect(owner.query(sql), sql).rejects.toMatchObject({ code: '42703' });
+    const functions = ['append', 'number', 'load', 'swap', 'exchange'].map((name) => `quorate_stream_${name}`);
+    const left =
+      'select proname from pg_proc where pronamespace = current_schema()::regnamespace and proname = any($1)';
+    expect((await owner.query(left, [functions])).rows).toEqual([]);
+  });
+
   test('the functions of queues use the tables beside them after their schema has been renamed', async () => {
     const { schema, owner, open } = await createSchema();
     await open().prepare();

@@ -66,6 +66,28 @@ export function testQueueStorage(program: string): void {
   }
   const key = (suffix: string): string => `{quorate/queue/sample}:${suffix}`;
 
+  test('one request deletes only some of the finished jobs if their journals are long', async () => {
+    const shared = await (await start()).open();
+    const [store, name, claimId] = [shared.backend.queues!, 'long', idOf(1)];
+    await shared.queue(name).addMany(Array.from({ length: 30 }, (_, data) => ({ data })));
+    const claim = { claimId, isRepeat: false, limit: 30, ttlMs: HOUR_MS, acceptsSuspect: true };
+    const { jobs } = await store.exchange(name, [], claim);
+    for (const { id } of jobs) {
+      const records = Array.from({ length: 400 }, (_, position) => ({ id, claimId, position, record: '1' }));
+      await store.append(name, records, HOUR_MS);
+    }
+    await store.exchange(
+      name,
+      jobs.map(({ id }) => ({ id, claimId, kind: 'complete', result: undefined }) as const),
+    );
+    const completed = async (): Promise<number> => (await shared.queue(name).counts()).completed;
+    expect(await completed()).toBe(30);
+    await store.purge(name, 'completed', 1000);
+    expect(await completed()).toBeGreaterThan(10);
+    await shared.queue(name).purge('completed');
+    expect(await completed()).toBe(0);
+  });
+
   test('the dead letters of an earlier release are listed by key', async () => {
     const { client, open } = await start();
     await expectEarlierDeadLetters(open, 'sample', async () => {

@@ -1,4 +1,5 @@
 import type { Coordinator, Warning } from '@quorate/engines';
+import { defineActor, startActors } from 'quorate/actors';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 
 /** An application's pool, and a coordinator on it. */
@@ -65,6 +66,16 @@ export function testBusyPool(name: string, subject: BusyPoolSubject): void {
   }
 
   describe(`a busy pool of ${name}`, () => {
+    test('a backlog does not keep an active actor from committing', async () => {
+      const app = await open(3);
+      const counter = defineActor('counter', { state: () => 0, calls: { add: (self) => ++self.state } });
+      const actors = await startActors(app.shared, { counter }, { group: crypto.randomUUID(), shards: 1 });
+      const startBacklog = await prepareBacklog(app);
+      await actors.counter('x').add();
+      startBacklog();
+      expect(await actors.counter('x').add()).toBe(2);
+    });
+
     test('a backlog delays neither renewals, nor releases, nor the completion of a job, nor a relay', async () => {
       const [app, other] = [await open(3), await open(3)];
       const id = `${Math.random()}`;

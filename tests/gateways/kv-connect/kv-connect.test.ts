@@ -158,6 +158,13 @@ describe('the KV Connect port', () => {
     expect((await native.get(['a'])).value).toBe(1);
   });
 
+  test('lets an HTTP/2 client send large commits without waiting for window updates', async () => {
+    const session = connect((await start()).url);
+    onTestFinished(() => session.destroy());
+    await expect.poll(() => session.state.remoteWindowSize, { timeout: 10_000 }).toBeGreaterThan(4_000_000);
+    expect(session.remoteSettings.initialWindowSize).toBeGreaterThan(600_000);
+  });
+
   test('ends its watches when it closes', async () => {
     const { url, gateway } = await start();
     const watch = await fetch(`${url}/kv/watch`, { method: 'POST', body: Uint8Array.of(0x0a, 3, 0x0a, 1, 0x27) });

@@ -54,6 +54,14 @@ test('jobs and events without a chosen id have no fingerprint', () =>
     await shared.close();
   }));
 
+test('a dedupeKey merges only signals with the same name', () =>
+  simulated(async (shared) => {
+    const orders = shared.workflow('orders', async () => {});
+    await orders.start('7');
+    for (const name of ['paid', 'paid', 'packed']) await orders.signal('7', name, 1, { dedupeKey: '7' });
+    expect((await orders.get('7'))?.signals.map(({ name }) => name)).toEqual(['paid', 'packed']);
+  }));
+
 test('a signal with a dedupeKey reads few earlier ones, and a later run with the same id starts afresh', () =>
   simulated(async (shared, _env, { queues }) => {
     const idle = shared.workflow('idle', async () => {});

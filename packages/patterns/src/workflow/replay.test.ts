@@ -194,6 +194,29 @@ test('the clock of a sender does not reorder signals', () => {
   expect(run.advance()).toMatchObject([{ outcome: { value: '1' } }]);
 });
 
+test('receiving a signal does not examine the whole backlog', () => {
+  const [run, backlog] = [new Run(), 2000];
+  let reads = 0;
+  const counted = (message: WorkflowMessage): WorkflowMessage =>
+    new Proxy(message, {
+      get(target, name) {
+        reads++;
+        return Reflect.get(target, name);
+      },
+    });
+  run.kernel.received(
+    Array.from({ length: backlog }, (_, id) => counted(signal(`${id}`, 'item'))),
+    0,
+  );
+  run.kernel.call({ type: 'receive', name: 'stop' });
+  reads = 0;
+  for (let id = 0; id < 10; id++) {
+    run.kernel.call({ type: 'receive', name: 'item' });
+    expect(run.advance()).toMatchObject([{ outcome: { value: `${id}` } }]);
+  }
+  expect(reads).toBeLessThan(backlog);
+});
+
 test('results that are ready together share a write, and a signal never does', () => {
   const run = new Run();
   const calls = [...'abc'].map((name) => run.kernel.call(step(name)));

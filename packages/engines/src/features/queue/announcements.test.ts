@@ -87,6 +87,19 @@ test('an announcement that names jobs wakes only their callers', () =>
     await last;
   }));
 
+test('callers that wait for many jobs do not read their payloads again whenever one ends', () =>
+  simulated(async (open, env) => {
+    const { queue, backend } = open();
+    const [count, size] = [30, 50_000];
+    const ids = await queue.addMany(Array.from({ length: count }, () => ({ data: 'x'.repeat(size) })));
+    const reads = vi.spyOn(backend.queues, 'get');
+    open().queue.work(() => sleep(env, 60), { concurrentMax: 1 });
+    await Promise.all(ids.map((id) => queue.result(id)));
+    const jobs = (await Promise.all(reads.mock.results.map(({ value }) => value))).flat();
+    expect(jobs.length).toBeGreaterThanOrEqual(count);
+    expect(JSON.stringify(jobs).length).toBeLessThan(2 * count * size);
+  }));
+
 test('without announcements, many callers poll at the same times', () =>
   simulated(async (open, env) => {
     const { queue, backend } = open();

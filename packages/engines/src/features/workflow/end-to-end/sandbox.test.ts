@@ -24,6 +24,22 @@ test('a test skips days, while steps await real I/O', async () => {
   expect((await orders.get('7'))?.steps.at(-1)?.state).toBe('timed-out');
 });
 
+test('idle time is skipped although a run waits for its key', async () => {
+  await using box = sandbox();
+  const shared = box.instance();
+  const { timers } = shared.context.env;
+  const { at } = timers;
+  let fired = 0;
+  timers.at = (when, fn) => at(when, () => void (++fired && fn()));
+  const reminders = shared.workflow('reminders', (wf) => wf.sleep('wait', DAY));
+  reminders.work();
+  for (const id of ['first', 'second']) await reminders.start(id, undefined, { key: 'ann' });
+  await box.advance(DAY / 2);
+  expect(await reminders.counts()).toMatchObject({ waiting: 1, queued: 1 });
+  // A poll every second would take 43,200 timers.
+  expect(fired).toBeLessThan(500);
+});
+
 test('triggers and waits take effect once although the sandbox repeats every handler and replays every run', async () => {
   await using box = sandbox({ repeat: true });
   const shared = box.instance();
