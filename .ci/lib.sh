@@ -10,8 +10,8 @@ APT_PACKAGES=(curl chromium etcd-server etcd-client postgresql pgbouncer redis-s
 # Debian has no Consul, MySQL, Traefik or Valkey, only one PostgreSQL version, a librdkafka whose mock broker is
 # Kafka 2, and a Prometheus without Consul discovery.
 CONDA_PACKAGES=(consul deno librdkafka mysql-server=9 postgresql=18 prometheus traefik valkey-server)
-# Compatibility checks and regression cases, which are kept beside the repository.
-SHARED=../shared
+# Public test data and checks of the package's promises, which are kept outside the repository. See CONTRIBUTING.md.
+SHARED="${QUORATE_SHARED_DIR:-../shared}"
 # When one of these steps fails, the later stages cannot work and are not run.
 REQUIRED_STEPS=(servers dependencies)
 
@@ -137,7 +137,7 @@ run_stage() {
 }
 
 finish() {
-  local status=$? step
+  local status=$? step folder
   if [ "$status" != 0 ] && [ "$failed" = 0 ]; then failed=1; fi
   for step in "${failed_steps[@]}"; do
     echo "=== last lines of the failed step $step"
@@ -145,6 +145,9 @@ finish() {
   done
   echo "=== summary after $SECONDS s"
   printf '%s\n' "${summary[@]}"
+  for folder in data promises; do
+    [ -d "$SHARED/$folder" ] || echo "$SHARED/$folder is absent, so its checks were left out. See CONTRIBUTING.md."
+  done
   rm -rf "$WORK"
   echo "$passed passed, $failed failed"
 }

@@ -25,7 +25,7 @@ jobs:
     container:
       image: node:26-bookworm
       options: --init --shm-size 1g
-    timeout-minutes: ${{ matrix.script == '.ci/run' && 30 || 240 }}
+    timeout-minutes: ${{ matrix.script == '.ci/run' && 30 || 120 }}
     steps:
       - uses: actions/checkout@v4
         with:

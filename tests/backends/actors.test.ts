@@ -13,6 +13,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { COMMAND } from '../../tools/test/command.ts';
 import { PostgresServer, postgresPrograms } from '../servers/postgres-server.fixture.ts';
 import { RedisServer, redisPrograms } from '../servers/redis-server.fixture.ts';
+import { TESTS_ALL_VARIANTS } from '../servers/variants.fixture.ts';
 
 const OPTIONS = { ttlMs: 1000, shards: 16, timeoutMs: 60_000 };
 const ACTORS = 24;
@@ -132,7 +133,8 @@ describe('actors fail no call and count exactly through a rolling deployment, a 
     async () => countsExactly(await onPostgres()),
     180_000,
   );
-  test.skipIf(redisPrograms().length === 0)('on Redis', async () => countsExactly(await onRedis()), 180_000);
+  if (TESTS_ALL_VARIANTS)
+    test.skipIf(redisPrograms().length === 0)('on Redis', async () => countsExactly(await onRedis()), 180_000);
 });
 
 test.skipIf(redisPrograms().length === 0).each([

@@ -2,6 +2,7 @@
  * The whole conformance suite on a second configuration of each SQL server: transactions have a snapshot, and MySQL and
  * MariaDB accept statements of only 4 MiB. Values have the largest size that the manual allows.
  */
+
 import type { Coordinator } from '@quorate/engines';
 import { type MysqlClient, mysql } from '@quorate/engines/mysql';
 import { type PostgresClient, postgres } from '@quorate/engines/postgres';
@@ -11,6 +12,7 @@ import { Redis } from 'ioredis';
 import { createPool, type Pool } from 'mysql2/promise';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { newSeeds } from '../../tools/test/seeds.ts';
 import { mysqlOrSkipped } from '../servers/installed.fixture.ts';
 import { MysqlServer } from '../servers/mysql-server.fixture.ts';
 import { PostgresServer, postgresPrograms } from '../servers/postgres-server.fixture.ts';
@@ -21,7 +23,7 @@ import { compareWithModel, HOUR_MS, WAIT } from './suites/queue-store.fixture.ts
 import { testQueueTransactions } from './suites/sql-queues.fixture.ts';
 
 const MIB = 2 ** 20;
-const SEEDS = Array.from({ length: 20 }, (_, index) => 100 + index);
+const SEEDS = newSeeds(20);
 const QUIET = { onWarning() {} };
 const env = createNodeEnv({ log: { level: 'silent' } });
 afterAll(() => env[Symbol.dispose]());

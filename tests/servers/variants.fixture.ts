@@ -1,6 +1,9 @@
 /**
- * Chooses among the servers or drivers of one backend. The integration tier has time for the first, and the long tier
- * tests all. `tools/test/tiers.ts` lists the files that run in both.
+ * Whether this run repeats a suite with further servers, drivers and proxies. The integration tier has time for one
+ * variant, and the long tier tests all. `tools/test/tiers.ts` lists the files that run in both.
  */
+export const TESTS_ALL_VARIANTS: boolean = process.env['QUORATE_TEST_TIER'] !== 'integration';
+
+/** Chooses among the servers or drivers of one backend. */
 export const variantsOfTier = <Variant>(all: readonly Variant[]): readonly Variant[] =>
-  process.env['QUORATE_TEST_TIER'] === 'integration' ? all.slice(0, 1) : all;
+  TESTS_ALL_VARIANTS ? all : all.slice(0, 1);

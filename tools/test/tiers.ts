@@ -11,6 +11,12 @@ const INTEGRATION_FOLDERS =
 const LARGER_SIMULATIONS = [
   /^packages\/cluster\/src\/leaderless\/(disk|expiry|inspection|partitions|recovery)\//,
   /^packages\/cluster\/src\/raft\/(many-groups|snapshots\/snapshots)\.test/,
+  /^packages\/cluster\/src\/node\/((backup|faults|health|membership|recovery)\/|users\.test)/,
+  /^packages\/cluster\/src\/(client\/connection\/silent-leader|leaderless\/sessions\/session|ranges\/ranges)\.test/,
+  /^packages\/cluster\/src\/core\/machine\/machine\.prop\.test/,
+  /^packages\/engines\/src\/.*\/(saga\/recover|steps\/limits|handlers\/fatal-work\.sim)\.test/,
+  /^packages\/(gateways\/src\/consul\/discovery|services\/src\/cells\/cells)\.test/,
+  /^tests\/(generated-applications\/accounting|simulation\/store\.sim)\.test/,
   /^packages\/patterns\/src\/(consensus\/raft\/simulation\/cluster\.prop|crdt\/laws|quorum\/quorum\.prop)\.test/,
   /^packages\/patterns\/src\/detection\/\w+-time\.test/,
 ];
@@ -33,7 +39,12 @@ export function tierOf(path: string): Tier {
 }
 
 /** Files that run again in the long tier, with more seeds or with every server and driver. */
-const SCALED = [/\.sim\.test\.ts$/, /^tests\/backends\/(mysql|postgres|redis)\/\1\.test\.ts$/];
+const SCALED = [
+  /\.sim\.test\.ts$/,
+  /^packages\/engines\/src\/features\/(cache|ids|outbox)\/\1\.test\.ts$/,
+  /^tests\/backends\/(mysql|postgres|quorate|redis)\/\1\.test\.ts$/,
+  /^tests\/backends\/(actors|postgres\/pgbouncer)\.test\.ts$/,
+];
 
 /** Whether a run of `tier` includes the file. */
 export function runsIn(tier: Tier, path: string): boolean {

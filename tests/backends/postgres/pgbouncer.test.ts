@@ -7,6 +7,7 @@ import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { PgBouncer, pgbouncerProgram } from '../../servers/pgbouncer.fixture.ts';
 import { PostgresServer, postgresInstallations } from '../../servers/postgres-server.fixture.ts';
+import { TESTS_ALL_VARIANTS } from '../../servers/variants.fixture.ts';
 import { drivers, testPostgresConformance } from './conformance.fixture.ts';
 
 // If several versions are installed, use a different one from the tests without a pooler.
@@ -30,13 +31,14 @@ describe.skipIf(programs === undefined || path === undefined)('PgBouncer in tran
     env[Symbol.dispose]();
   });
 
-  testPostgresConformance({
-    env,
-    driver: drivers['pg']!,
-    schema: 'pooled',
-    server: () => server,
-    endpoint: () => pooler,
-  });
+  if (TESTS_ALL_VARIANTS)
+    testPostgresConformance({
+      env,
+      driver: drivers['pg']!,
+      schema: 'pooled',
+      server: () => server,
+      endpoint: () => pooler,
+    });
 
   describe('prepared statements', () => {
     const poolOn = ({ port }: { readonly port: number }, max: number): pg.Pool => {

@@ -1,9 +1,11 @@
 import { type ClientOptions, connect } from '@quorate/cluster/client';
+import type { Coordinator } from '@quorate/engines';
 import { etcd } from '@quorate/engines/etcd';
 import { quorate } from '@quorate/engines/quorate';
 import { createNodeEnv } from '@quorate/env/node';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { ProcessCluster } from '../../chaos/process-cluster.ts';
+import { TESTS_ALL_VARIANTS } from '../../servers/variants.fixture.ts';
 import { testConformance } from '../suites/conformance.fixture.ts';
 import { testQueues } from './queues.fixture.ts';
 
@@ -54,6 +56,21 @@ describe('a Quorate node', () => {
     await expect(unprepared.queue('mails').add(2)).rejects.toMatchObject({ code: 'unsupported' });
   });
 
+  test('concurrent producers of a stream do not make each other repeat their writes', async () => {
+    await using client = await connect({ env, endpoints: [at('port')()] });
+    const producers = Array.from({ length: 8 }, () => quorate(client, { prefix: 'producers' }));
+    const append = (shared: Coordinator) => shared.stream('orders').append([{ key: 'k', body: 1 }]);
+    for (const shared of producers) await append(shared);
+    const writes = vi.spyOn(client, 'txn');
+    await Promise.all(
+      producers.map(async (shared) => {
+        for (let count = 0; count < 5; count++) await append(shared);
+      }),
+    );
+    expect(writes.mock.calls.length).toBeLessThanOrEqual(2 * 5 * producers.length);
+    await Promise.all(producers.map((shared) => shared.close()));
+  });
+
   test('the streams of an earlier release are listed, although it kept no list', async () => {
     await using client = await connect({ env, endpoints: [at('port')()] });
     for (const name of ['a', 'a%2Fb'])
@@ -63,14 +80,15 @@ describe('a Quorate node', () => {
     expect(await shared.admin.streamNames()).toEqual(['a', 'a/b', 'new']);
   });
 
-  describe('through the etcd API', () =>
-    testConformance({
-      env,
-      ttlMs: 3000,
-      server: at('etcdPort'),
-      open: (port, prefix, env) => ({ shared: etcd({ endpoints: [`127.0.0.1:${port}`], prefix, env }) }),
-      restart,
-    }));
+  if (TESTS_ALL_VARIANTS)
+    describe('through the etcd API', () =>
+      testConformance({
+        env,
+        ttlMs: 3000,
+        server: at('etcdPort'),
+        open: (port, prefix, env) => ({ shared: etcd({ endpoints: [`127.0.0.1:${port}`], prefix, env }) }),
+        restart,
+      }));
 
   testQueues(() => connect({ env, endpoints: cluster.endpoints, timeoutMs: 30_000 }));
 

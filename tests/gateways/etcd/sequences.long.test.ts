@@ -1,10 +1,12 @@
 /**
  * Runs random request sequences, with and without authentication, against a real etcd and a Quorate node. Every
  * response, watch event and hash must match, except as listed in `known-differences.fixture.ts`. To run more sequences,
- * set `SEED=1000 SEQUENCES=10000`.
+ * set `QUORATE_SEEDS=10000`.
  */
+
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { newSeeds } from '../../../tools/test/seeds.ts';
 import { program } from '../../servers/own-server.fixture.ts';
 import { KNOWN } from './differential/known-differences.fixture.ts';
 import { Pair } from './differential/pair.fixture.ts';
@@ -12,8 +14,6 @@ import { Player } from './differential/player.fixture.ts';
 import { sequence } from './differential/sequence.fixture.ts';
 import { shortest } from './differential/shortest.fixture.ts';
 
-const SEED = Number(process.env['SEED'] ?? 1);
-const SEQUENCES = Number(process.env['SEQUENCES'] ?? 200);
 /** The number of server pairs. They run concurrently, because they mostly wait. */
 const PAIRS = 3;
 const etcdPath = program('etcd');
@@ -28,15 +28,17 @@ describe.skipIf(etcdPath === undefined)('against a real etcd', () => {
     await Promise.all(pairs.map((pair) => pair.stop()));
   });
 
-  test(`${SEQUENCES} random sequences get the same responses (SEED=${SEED})`, { timeout: 36_000_000 }, async () => {
+  test('random sequences get the same responses', { timeout: 36_000_000 }, async () => {
     const players = pairs.map((pair) => new Player(pair));
-    let next = SEED;
+    const seeds = newSeeds(200);
+    // The players share this iterator, so each seed is played once.
+    const unplayed = seeds.values();
     const work = async (player: Player): Promise<void> => {
-      while (next < SEED + SEQUENCES) {
-        const seed = next++;
+      for (const seed of unplayed) {
         const [one] = await fc.sample(sequence, { seed, numRuns: 1 });
         const found = await player.play(one!);
-        if (found !== undefined) expect.fail(`SEED=${seed} SEQUENCES=1\n${await shortest(player, one!, found)}`);
+        if (found !== undefined)
+          expect.fail(`QUORATE_FIRST_SEED=${seed} QUORATE_SEEDS=1\n${await shortest(player, one!, found)}`);
       }
     };
     await Promise.all(players.map(work));
@@ -44,6 +46,6 @@ describe.skipIf(etcdPath === undefined)('against a real etcd', () => {
       const times = players.reduce((sum, player) => sum + (player.known.get(one) ?? 0), 0);
       return `${times} × ${one.difference}`;
     });
-    console.info([`${SEQUENCES} sequences matched, except for these known differences:`, ...known].join('\n  '));
+    console.info([`${seeds.length} sequences matched, except for these known differences:`, ...known].join('\n  '));
   });
 });

@@ -123,8 +123,8 @@ function wrongDependency(repo, path, specifier) {
   }
   const own = packageOf(path);
   if (own !== undefined && name in (repo.json(`packages/${own}/package.json`)?.['imports'] ?? {})) return undefined;
-  // The tests of the etcd gateway use the client of the benchmarks.
-  if (isTest(path) && name === '@quorate-private/bench') return undefined;
+  // The tests of the etcd gateway use the client of the benchmarks. Others use the seeds and data of the tools.
+  if (isTest(path) && ['@quorate-private/bench', '@quorate-private/tools'].includes(name)) return undefined;
   const isBundled = Object.keys(IN_ONE_FILE).some((folder) => path.startsWith(folder));
   const isPublished = own !== undefined && !isTest(path) && !isBundled;
   if (isPublished && WITHOUT_DEPENDENCIES.includes(own))

@@ -1,6 +1,7 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { basename } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { pathToFileURL } from 'node:url';
+import { sharedData } from '@quorate-private/tools/shared-data';
 import { describe, expect, test } from 'vitest';
 import { type CheckResult, checkHistory } from './check-history.ts';
 import { readHistory } from './formats/read-history.ts';
@@ -10,10 +11,8 @@ import { registerModel } from './models/register.ts';
 import type { Verdict } from './operation.ts';
 
 const own = new URL('./testdata/', import.meta.url);
-/** An optional data directory outside the repository. */
-const shared = new URL('../../../../../shared/data/histories/', import.meta.url);
-const isPresent = existsSync(shared);
-if (!isPresent) console.warn(`Skipped: no histories with known verdicts in ${fileURLToPath(shared)}`);
+const { path, isPresent } = sharedData('histories');
+const shared = pathToFileURL(`${path}/`);
 
 const verdictOf = (good: boolean): Verdict => (good ? 'linearizable' : 'illegal');
 const isRegister = (file: string): boolean => /^(etcd|register)/.test(basename(file));

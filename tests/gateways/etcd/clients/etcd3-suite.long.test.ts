@@ -1,17 +1,16 @@
 /** Runs the published test suite of the npm package etcd3, unchanged, against Quorate nodes instead of etcd. */
+
 import { execFile } from 'node:child_process';
-import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { COMMAND } from '../../../../tools/test/command.ts';
+import { sharedData } from '../../../../tools/test/shared-data.ts';
 import { QuorateEtcd } from '../quorate-etcd.fixture.ts';
 
-const archive = fileURLToPath(new URL('../../../../../shared/data/etcd3-suite.tar.xz', import.meta.url));
-const isInstalled = existsSync(archive);
-if (!isInstalled) console.warn(`skipped: ${archive} does not exist`);
+const { path: archive, isPresent } = sharedData('etcd3-suite.tar.xz');
 
 const run = promisify(execFile);
 const MINUTE_MS = 60_000;
@@ -32,7 +31,7 @@ interface Report {
   readonly failures: readonly { readonly fullTitle: string; readonly err: { readonly message?: string } }[];
 }
 
-describe.skipIf(!isInstalled)('the tests of the npm package etcd3', () => {
+describe.skipIf(!isPresent)('the tests of the npm package etcd3', () => {
   let suite: string;
   let tls: { ca: string; cert: string; key: string };
   beforeAll(async () => {

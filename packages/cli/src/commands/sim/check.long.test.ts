@@ -1,12 +1,12 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { sharedData } from '@quorate-private/tools/shared-data';
 import { describe, expect, test } from 'vitest';
 import { runCheck } from './check.ts';
 
-const shared = fileURLToPath(new URL('../../../../../../shared/data/histories/', import.meta.url));
-if (!existsSync(shared)) console.warn(`Skipped: no histories with known verdicts in ${shared}`);
-describe.skipIf(!existsSync(shared))('the histories with known verdicts', () => {
+const { path: shared, isPresent } = sharedData('histories');
+
+describe.skipIf(!isPresent)('the histories with known verdicts', () => {
   test('all get the right verdict within five seconds', async () => {
     const verdicts = JSON.parse(readFileSync(join(shared, 'verdicts.json'), 'utf8')) as Record<string, boolean>;
     const names = readdirSync(shared).filter((name) => name in verdicts);

@@ -1,5 +1,6 @@
 import type { Env } from '@quorate/env';
 import { WallTime } from '@quorate/patterns/base';
+import { seedsOfTier } from '@quorate-private/tools/seeds';
 import { describe, expect, test } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
 import { MemoryBackend, memory } from '../../backends/memory/index.ts';
@@ -352,7 +353,7 @@ describe('a cache', () => {
     }));
 
   test('causes no stampede under pauses, crashes and lost requests', async () => {
-    for (let seed = 1n; seed <= 10n; seed++) await cacheInTrouble(seed);
+    for (const seed of seedsOfTier({ fixed: 3, added: 20 })) await cacheInTrouble(BigInt(seed));
   });
 
   test('names the argument that is invalid', async () => {

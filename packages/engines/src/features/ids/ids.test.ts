@@ -1,6 +1,7 @@
 import type { Env } from '@quorate/env';
 import { Instant, WallTime } from '@quorate/patterns/base';
 import { World } from '@quorate/sim/world';
+import { seedsOfTier } from '@quorate-private/tools/seeds';
 import { describe, expect, test, vi } from 'vitest';
 import { MemoryBackend, memory } from '../../backends/memory/index.ts';
 import { PortLink } from '../../conformance/index.ts';
@@ -154,8 +155,9 @@ describe('ids', () => {
 
 test('no id is generated twice under pauses, partitions, crashes and clock errors', async () => {
   let count = 0;
-  for (let seed = 1n; seed <= 20n; seed++) count += await idsUnderFaults(seed);
-  expect(count).toBeGreaterThan(20 * 500);
+  const seeds = seedsOfTier({ fixed: 5, added: 40 });
+  for (const seed of seeds) count += await idsUnderFaults(BigInt(seed));
+  expect(count).toBeGreaterThan(seeds.length * 500);
 });
 
 test('ids continue after the clock jumps forward, before the next renewal', async () => {

@@ -1,4 +1,5 @@
 import { World } from '@quorate/sim/world';
+import { seedsOfTier } from '@quorate-private/tools/seeds';
 import { describe, expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
 import { memory } from '../../backends/memory/index.ts';
@@ -10,8 +11,9 @@ import { checkDeliveries } from './deliveries.fixture.ts';
 describe('an outbox', () => {
   test('delivers every message in order per key, despite pauses, crashes and lost messages', async () => {
     let repeated = 0;
-    for (let seed = 1n; seed <= 20n; seed++) repeated += await checkDeliveries(seed);
-    expect(repeated).toBeGreaterThan(20);
+    const seeds = seedsOfTier({ fixed: 5, added: 40 });
+    for (const seed of seeds) repeated += await checkDeliveries(BigInt(seed));
+    expect(repeated).toBeGreaterThan(seeds.length);
   });
 
   test('stops by finishing the deliveries in flight and starting no others', async () => {

@@ -1,12 +1,13 @@
+import { seedsOfTier } from '@quorate-private/tools/seeds';
 import { expect, test } from 'vitest';
 import { type Coverage, runWithFaults } from './faults.fixture.ts';
 import type { Bug } from './late-commits.fixture.ts';
 
-const SEEDS = process.env['QUORATE_TEST_TIER'] === 'long' ? 1000n : 6n;
+const SEEDS = seedsOfTier({ fixed: 6, added: 1000 }).map(BigInt);
 
 test('no event is skipped or reordered, and projections are exact, under faults, seeks and trimming', async () => {
   const total: Coverage = { lateCommits: 0, fenced: 0, seeks: 0, trimmed: 0, conflicts: 0, repeats: 0 };
-  for (let seed = 1n; seed <= SEEDS; seed++)
+  for (const seed of SEEDS)
     for (const [name, count] of Object.entries(await runWithFaults(seed))) total[name as keyof Coverage] += count;
   expect(
     Object.entries(total).filter(([, count]) => count === 0),

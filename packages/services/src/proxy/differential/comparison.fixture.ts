@@ -40,7 +40,7 @@ export class Comparison {
   }
 
   async check(seed: number, port = this.proxyPort): Promise<void> {
-    const replay = `replay with SEED=${seed} SEEDS=1 npx vitest run proxy/differential/differential.long`;
+    const replay = `replay with QUORATE_FIRST_SEED=${seed} QUORATE_SEEDS=1 npx vitest run proxy/differential/differential.long`;
     const script = scriptOf(seed);
     const direct = await this.#play(script, this.directPort);
     const proxied = await this.#play(script, port).catch((error: unknown) => ({ error }));

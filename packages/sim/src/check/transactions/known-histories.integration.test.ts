@@ -1,12 +1,14 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { sharedData } from '@quorate-private/tools/shared-data';
 import { describe, expect, test } from 'vitest';
 import { readBankHistory, readListAppendHistory } from '../formats/transaction-histories.ts';
 import { checkBank } from './bank.ts';
 import { checkListAppend } from './list-append.ts';
 
 /** Histories from Elle and elle-cli. Their licence keeps them outside the repository. */
-const shared = new URL('../../../../../../shared/data/transactions/', import.meta.url);
-const read = (name: string): string => readFileSync(new URL(name, shared), 'utf8');
+const { path, isPresent } = sharedData('transactions');
+const read = (name: string): string => readFileSync(join(path, name), 'utf8');
 
 interface Expected {
   readonly file: string;
@@ -15,7 +17,7 @@ interface Expected {
   readonly observed: { anomaly: string; cycle: string[]; wrongTotals: number; readsWithNegativeBalance: number };
 }
 
-describe.skipIf(!existsSync(shared))('the histories with known verdicts', () => {
+describe.skipIf(!isPresent)('the histories with known verdicts', () => {
   const verdicts = (workload: Expected['workload']): Expected[] =>
     (JSON.parse(read('verdicts.json')) as Expected[]).filter((each) => each.workload === workload);
 

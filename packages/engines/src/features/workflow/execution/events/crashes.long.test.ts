@@ -1,17 +1,22 @@
+import { newSeeds } from '@quorate-private/tools/seeds';
 import { expect, test } from 'vitest';
 import { type Bug, runWithCrashes } from './crashes.fixture.ts';
 
-async function runSeeds(count: bigint, bug?: Bug): Promise<number> {
+async function runSeeds(seeds: readonly number[], bug?: Bug): Promise<number> {
   let crashes = 0;
-  for (let seed = 1n; seed <= count; seed++) crashes += await runWithCrashes(seed, bug);
+  for (const seed of seeds) crashes += await runWithCrashes(BigInt(seed), bug);
   return crashes;
 }
 
-test('each event takes effect once, and no waiting run misses one, for 100 seeds', async () => {
-  expect(await runSeeds(100n)).toBeGreaterThan(100);
+test('each event takes effect once, and no waiting run misses one, for new seeds', async () => {
+  const seeds = newSeeds(100);
+  expect(await runSeeds(seeds)).toBeGreaterThan(seeds.length);
 });
 
 test.each<[Bug, string]>([
   ['forgets waits', 'the result of run'],
   ['forgets ids', 'the jobs of key'],
-])('the simulation detects a store that %s', (bug, message) => expect(runSeeds(20n, bug)).rejects.toThrow(message));
+])('the simulation detects a store that %s', async (bug, message) => {
+  const seeds = Array.from({ length: 20 }, (_, index) => index + 1);
+  await expect(runSeeds(seeds, bug)).rejects.toThrow(message);
+});
