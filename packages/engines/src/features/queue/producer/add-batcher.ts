@@ -73,8 +73,8 @@ class Lane {
   readonly #batcher: Batcher<NewQueueJob, AddedIds>;
   readonly #isPool: boolean;
   readonly #onIdle: () => void;
-  /** The ids of the jobs that have not been sent. */
-  readonly #queuedIds = new Set<string>();
+  /** The ids of the latest queued jobs, including all that could share a request with the next one. */
+  #latestIds: string[] = [];
   /** The sender of the latest call. Undefined while the lane is idle. */
   #sender: BatchSender | undefined;
   /** The jobs that are queued or in flight. */
@@ -96,9 +96,9 @@ class Lane {
 
   add(sender: BatchSender, job: NewQueueJob): Promise<AddedIds> {
     // A request has one timeout, and must not contain an id twice.
-    if (this.#queuedIds.has(job.id) || (this.#sender ?? sender).timeoutMs !== sender.timeoutMs) this.flush();
+    if (this.#latestIds.includes(job.id) || (this.#sender ?? sender).timeoutMs !== sender.timeoutMs) this.flush();
     this.#sender = sender;
-    this.#queuedIds.add(job.id);
+    if (this.#latestIds.push(job.id) > JOBS_MAX) this.#latestIds.shift();
     this.#jobs += 1;
     this.#isBurst ||= this.#batcher.queued >= JOBS_MAX;
     return this.#batcher.add(job);
@@ -115,8 +115,7 @@ class Lane {
   }
 
   #send(jobs: readonly NewQueueJob[]): ReturnType<BatchSender['sendBatch']> {
-    if (jobs.length === this.#queuedIds.size) this.#queuedIds.clear();
-    else for (const { id } of jobs) this.#queuedIds.delete(id);
+    if (this.#batcher.queued === 0) this.#latestIds = [];
     const results = this.#sender!.sendBatch(jobs);
     const ended = (): void => {
       this.#jobs -= jobs.length;

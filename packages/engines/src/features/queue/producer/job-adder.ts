@@ -49,7 +49,7 @@ export class JobAdder<In, Tx> {
       const { tx } = options;
       const add = (): Promise<AddedIds> =>
         this.#schema === undefined ? this.#producer.add(jobs, tx, this.#intake()) : this.#addSettled(job, tx);
-      return this.#inOrder(jobs, tx, add, job.data.length).then((ids) => addedId(job, ids[0]));
+      return this.#inOrder(jobs, tx, add, (ids) => addedId(job, ids[0]), job.data.length);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -69,8 +69,8 @@ export class JobAdder<In, Tx> {
       return settled.length === 0 ? [] : this.#producer.add(settled, tx, this.#intake());
     };
     const length = distinct.reduce((sum, { data }) => sum + data.length, 0);
-    const ids = await this.#inOrder(distinct, tx, add, length);
-    return positions.map((position) => addedId(distinct[position]!, ids[position]));
+    const idsOf = (ids: AddedIds): string[] => positions.map((position) => addedId(distinct[position]!, ids[position]));
+    return this.#inOrder(distinct, tx, add, idsOf, length);
   }
 
   addWithin(tx: Tx, entries: readonly QueueEntry<In>[]): string[] {
@@ -91,7 +91,7 @@ export class JobAdder<In, Tx> {
    * application's call already, or limits its own concurrency.
    */
   addJobs(jobs: readonly NewQueueJob[], tx?: Tx): Promise<AddedIds> {
-    return this.#inOrder(jobs, tx, () => this.#producer.add(jobs, tx));
+    return this.#inOrder(jobs, tx, () => this.#producer.add(jobs, tx), (ids) => ids);
   }
 
   #newJobs(entries: readonly QueueEntry<In>[]): NewQueueJob[] {
@@ -126,7 +126,8 @@ export class JobAdder<In, Tx> {
    *
    * @param length The number of characters in the payloads. If it is set, throws if too many calls are pending.
    */
-  #inOrder<T>(jobs: readonly NewQueueJob[], tx: Tx | undefined, add: () => Promise<T>, length?: number): Promise<T> {
-    return this.#context.state(PendingAdds).run(tx === undefined ? sequencesOf(this.#name, jobs) : [], add, length);
+  #inOrder<T>(jobs: readonly NewQueueJob[], tx: Tx | undefined, add: () => Promise<AddedIds>, resultOf: (ids: AddedIds) => T, length?: number): Promise<T> {
+    const sequences = tx === undefined ? sequencesOf(this.#name, jobs) : [];
+    return this.#context.state(PendingAdds).run(sequences, add, resultOf, length);
   }
 }

@@ -1,7 +1,7 @@
 /** The calls of `add()` and `addMany()` that one `Coordinator` has in flight. */
 
 import { reasonOf } from '@quorate/patterns/base';
-import type { NewQueueJob } from '../../../ports/queue-store.ts';
+import type { AddedIds, NewQueueJob } from '../../../ports/queue-store.ts';
 import { promiseOf } from '../../../runtime/async/promise-of.ts';
 import type { Context } from '../../../runtime/context.ts';
 import { isTransient } from '../../../runtime/errors/classify.ts';
@@ -10,6 +10,12 @@ import type { PendingCalls } from '../../../runtime/limiter/pending-calls.ts';
 
 /** Resolves when a call has ended: with its error if that was transient, and otherwise with undefined. */
 type Ending = Promise<unknown>;
+
+/** The calls that began between two flushes. Counting them costs less than a set of their promises. */
+interface Cohort {
+  calls: number;
+  onEnded: (() => void) | undefined;
+}
 
 const NO_SEQUENCES: readonly string[] = [];
 
@@ -35,24 +41,66 @@ export function sequencesOf(queue: string, jobs: readonly NewQueueJob[]): readon
  * could overtake each other, on different connections of a pool or when they are retried.
  */
 export class PendingAdds {
-  readonly #all = new Set<Ending>();
   readonly #lastBySequence = new Map<string, Ending>();
   readonly #calls: PendingCalls;
+  #pending = 0;
+  #cohort: Cohort = { calls: 0, onEnded: undefined };
+  /** Resolves when the calls of all earlier cohorts have ended. */
+  #flushed: Promise<unknown> | undefined;
 
   constructor({ shutdown, pendingCalls }: Context<unknown>) {
     this.#calls = pendingCalls;
-    shutdown.join({ flush: () => (this.#all.size === 0 ? undefined : Promise.all(this.#all)) });
+    shutdown.join({ flush: () => (this.#pending === 0 ? undefined : this.#flush()) });
   }
 
   /**
-   * Calls `add` after all earlier calls that share one of the `sequences`.
+   * Calls `add` after all earlier calls that share one of the `sequences`, and passes its ids to `resultOf`.
    *
    * @param length The number of characters in the jobs' payloads. If it is set, the call counts in `PendingCalls`, and
    * throws if too many calls are pending.
    */
-  run<T>(sequences: readonly string[], add: () => Promise<T>, length?: number): Promise<T> {
+  run<T>(
+    sequences: readonly string[],
+    add: () => Promise<AddedIds>,
+    resultOf: (ids: AddedIds) => T,
+    length?: number,
+  ): Promise<T> {
     if (length !== undefined) this.#calls.enter(length);
-    const earlier = sequences.length === 0 ? [] : sequences.flatMap((each) => this.#lastBySequence.get(each) ?? []);
+    const cohort = this.#cohort;
+    cohort.calls += 1;
+    this.#pending += 1;
+    return (sequences.length === 0 ? promiseOf(add) : this.#afterEarlier(sequences, add)).then(
+      (ids) => {
+        this.#end(cohort, length);
+        return resultOf(ids);
+      },
+      (error: unknown) => {
+        this.#end(cohort, length);
+        throw error;
+      },
+    );
+  }
+
+  #end(cohort: Cohort, length: number | undefined): void {
+    if (length !== undefined) this.#calls.leave(length);
+    this.#pending -= 1;
+    if (--cohort.calls === 0) cohort.onEnded?.();
+  }
+
+  /** Waits for the calls so far. Later ones may never stop coming. */
+  #flush(): Promise<unknown> {
+    const cohort = this.#cohort;
+    this.#cohort = { calls: 0, onEnded: undefined };
+    const ended = new Promise<void>((resolve) => {
+      if (cohort.calls === 0) resolve();
+      else cohort.onEnded = resolve;
+    });
+    this.#flushed = Promise.all([this.#flushed, ended]);
+    return this.#flushed;
+  }
+
+  #afterEarlier(sequences: readonly string[], add: () => Promise<AddedIds>): Promise<AddedIds> {
+    const earlier = sequences.flatMap((sequence) => this.#lastBySequence.get(sequence) ?? []);
     let outage: unknown;
     const result =
       earlier.length === 0
@@ -64,8 +112,6 @@ export class PendingAdds {
             return outage === undefined ? add() : Promise.reject(notSent(outage));
           });
     const end = (error: unknown): unknown => {
-      this.#all.delete(ending);
-      if (length !== undefined) this.#calls.leave(length);
       for (const sequence of sequences)
         if (this.#lastBySequence.get(sequence) === ending) this.#lastBySequence.delete(sequence);
       return error;
@@ -74,7 +120,6 @@ export class PendingAdds {
       () => end(undefined),
       (error: unknown) => end(outage ?? (error instanceof EngineError && isTransient(error) ? error : undefined)),
     );
-    this.#all.add(ending);
     for (const sequence of sequences) this.#lastBySequence.set(sequence, ending);
     return result;
   }
