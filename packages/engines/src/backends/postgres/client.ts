@@ -65,6 +65,9 @@ interface PreparingClient {
 
 type Send = (connection: PostgresClient, text: string, params?: unknown[]) => Promise<readonly Row[]>;
 
+/** A backend has a few dozen statements. */
+const TEXTS_MAX = 200;
+
 /** Throws if `client` is not supported. `what` names the argument in the error. */
 export function queryOf(client: PostgresClient, what: string, options: QueryOptions = {}): Query {
   checkClient(client, what);
@@ -81,9 +84,15 @@ export function queryOf(client: PostgresClient, what: string, options: QueryOpti
       : sendOn(isSingle ? outsideTransaction(connection, text) : connection, text, params);
   const send: Query = (text, params) =>
     route?.((connection) => sendVia(connection, text, params)) ?? sendVia(client, text, params);
+  // Building a frequent text again would copy and hash it, for the lookup of its statement's name.
+  const texts = options.prepares === undefined ? undefined : new Map<string, string>();
+  const textOf = (text: string): string =>
+    texts !== undefined && (texts.size < TEXTS_MAX || texts.has(text))
+      ? texts.getOrInsertComputed(text, onPrimary)
+      : onPrimary(text);
   return isPool(client)
-    ? (text, params) => repeatOnConflict(() => send(onPrimary(text), params))
-    : (text, params) => translatingErrors(() => send(onPrimary(text), params));
+    ? (text, params) => repeatOnConflict(() => send(textOf(text), params))
+    : (text, params) => translatingErrors(() => send(textOf(text), params));
 }
 
 function checkClient(client: PostgresClient, what: string): void {

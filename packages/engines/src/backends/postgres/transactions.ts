@@ -167,7 +167,7 @@ async function begin(query: Query): Promise<void> {
 }
 
 async function withPool<T>(env: EngineEnv, pool: PgPool, work: TransactionWork<PostgresClient, T>): Promise<T> {
-  const client = await translatingErrors(() => connectOutsideTransaction(pool));
+  const client = await translatingErrors(() => connectOutsideTransaction(pool, (connection) => connection));
   const query = queryOf(client, 'tx');
   const scope = new TransactionScope();
   // A query on a broken connection does not report the cause. Without a listener, the event would also end the process.

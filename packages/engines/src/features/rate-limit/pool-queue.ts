@@ -51,7 +51,7 @@ export class PoolQueue implements RequestQueue {
     });
   }
 
-  submit(send: () => Promise<unknown>, timeoutMs: number): Disposable | undefined {
+  submit(send: (onEnded: () => void) => void, timeoutMs: number): Disposable | undefined {
     this.#pool.onAnswer = this.#statementCompleted;
     const options: QueuedOptions = { timeoutMs };
     const permit = this.#limiter.enter(options);
@@ -71,7 +71,7 @@ export class PoolQueue implements RequestQueue {
     };
   }
 
-  #send(permit: Permit, send: () => Promise<unknown>, timeoutMs: number): void {
+  #send(permit: Permit, send: (onEnded: () => void) => void, timeoutMs: number): void {
     const { clock, timers } = this.#env;
     const release = (): void => {
       timer[Symbol.dispose]();
@@ -79,7 +79,7 @@ export class PoolQueue implements RequestQueue {
       this.#adjustLimit(0);
       permit[Symbol.dispose]();
     };
-    send().then(release, release);
+    send(release);
     const timer = timers.at(Instant.add(clock.monotonic(), Math.max(timeoutMs, SLOT_MIN_MS)), release);
   }
 

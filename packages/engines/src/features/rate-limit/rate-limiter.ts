@@ -90,7 +90,7 @@ export class RateLimiter {
    * const { taken, remaining, retryAfterMs } = await limit.tryAcquire({ key: user.id });
    */
   tryAcquire(options: ConsumeOptions = {}): Promise<RateLimitResult> {
-    return this.#traced(options, false, () => this.#try(options, true).then(resultOf));
+    return this.#traced(options, false, () => this.#try(options));
   }
 
   /**
@@ -133,7 +133,7 @@ export class RateLimiter {
     return ACQUIRE.trace({ engine: this.#context.backend.name, name: this.name, amount, waits }, () => promiseOf(work));
   }
 
-  #try(options: ConsumeOptions, needsUsage: boolean): Promise<Decision> {
+  #try(options: ConsumeOptions): Promise<RateLimitResult> {
     const demand: Demand = {
       amount: this.#policy.checkAmount(options.amount ?? 1),
       priority: 0,
@@ -142,9 +142,9 @@ export class RateLimiter {
       signal: undefined,
       timeoutMs: this.#timeoutMs,
       failsOpen: this.#failsOpen,
-      needsUsage,
+      needsUsage: true,
     };
-    return this.#enqueue(options.key, demand);
+    return this.#enqueue(options.key, demand, usageOf);
   }
 
   #acquire(options: WaitOptions): Promise<void> {
@@ -168,34 +168,38 @@ export class RateLimiter {
       failsOpen,
       needsUsage: false,
     };
-    const decision = failsOpen ? this.#waitThroughOverload(key, demand) : this.#enqueue(key, demand);
-    return decision.then(({ waitMs }) => {
-      if (waitMs === 0) return;
-      const retryAfterMs = Math.ceil(waitMs);
-      const message = `${this.name}: rate limit reached, retry in ${retryAfterMs} ms`;
-      throw new EngineError('rate-limited', message, { outcome: 'not-applied', retryAfterMs });
-    });
+    if (failsOpen) return this.#waitThroughOverload(key, demand).then(this.#expectGrant);
+    return this.#enqueue(key, demand, this.#expectGrant);
   }
+
+  readonly #expectGrant = ({ waitMs }: Decision): void => {
+    if (waitMs === 0) return;
+    const retryAfterMs = Math.ceil(waitMs);
+    const message = `${this.name}: rate limit reached, retry in ${retryAfterMs} ms`;
+    throw new EngineError('rate-limited', message, { outcome: 'not-applied', retryAfterMs });
+  };
 
   async #waitThroughOverload(key: ConsumeOptions['key'], demand: Demand): Promise<Decision> {
     const { env, shutdown } = this.#context;
     const deadline = env.clock.monotonic() + demand.waitMaxMs;
-    let decision = await this.#enqueue(key, demand);
+    let decision = await this.#enqueue(key, demand, asDecided);
     while (decision === OVERLOADED && env.clock.monotonic() + decision.waitMs < deadline) {
       await sleep(env, decision.waitMs, demand.signal, shutdown.closing);
-      decision = await this.#enqueue(key, { ...demand, waitMaxMs: Math.max(0, deadline - env.clock.monotonic()) });
+      const waitMaxMs = Math.max(0, deadline - env.clock.monotonic());
+      decision = await this.#enqueue(key, { ...demand, waitMaxMs }, asDecided);
     }
     return decision;
   }
 
   /** Queues a call, and applies `onFailure` to its result. */
-  #enqueue(key: ConsumeOptions['key'], demand: Demand): Promise<Decision> {
-    const decision = demand.amount === 0 ? this.#free(key, demand) : this.#queueOf(key).enter(demand);
-    if (!this.#failsOpen) return decision;
-    return decision.catch((error: unknown) => {
+  #enqueue<T>(key: ConsumeOptions['key'], demand: Demand, resultOf: (decision: Decision) => T): Promise<T> {
+    if (demand.amount === 0) return this.#free(key, demand).then(resultOf);
+    const queue = this.#queueOf(key);
+    if (!this.#failsOpen) return queue.enter(demand, resultOf);
+    return queue.enter(demand, asDecided).then(resultOf, (error: unknown) => {
       // The reason of the caller's signal may itself be a transient error.
       if (error === demand.signal?.reason || !isTransient(error)) throw error;
-      return isOverload(error) ? OVERLOADED : UNCOUNTED;
+      return resultOf(isOverload(error) ? OVERLOADED : UNCOUNTED);
     });
   }
 
@@ -220,7 +224,9 @@ export class RateLimiter {
   }
 }
 
-function resultOf({ waitMs, remaining, resetMs }: Decision): RateLimitResult {
+const asDecided = (decision: Decision): Decision => decision;
+
+function usageOf({ waitMs, remaining, resetMs }: Decision): RateLimitResult {
   return {
     taken: waitMs === 0,
     retryAfterMs: Math.ceil(waitMs),

@@ -79,8 +79,16 @@ export class WaitQueue {
     this.#batchSize = new BatchSize(counter.policy.capacity);
   }
 
-  enter(demand: Demand): Promise<Decision> {
-    return new Promise((resolve, reject) => {
+  /** @param resultOf Turns the decision into the caller's result, or throws. A `then` would cost another promise. */
+  enter<T>(demand: Demand, resultOf: (decision: Decision) => T): Promise<T> {
+    return new Promise((succeed, reject) => {
+      const resolve = (decision: Decision): void => {
+        try {
+          succeed(resultOf(decision));
+        } catch (error) {
+          reject(error);
+        }
+      };
       const now = this.#clock.monotonic();
       const knownWaitMs = demand.waits ? undefined : this.#denials.waitMs(demand.amount, now);
       if (knownWaitMs !== undefined) return resolve(this.#denial(demand, knownWaitMs));
@@ -283,9 +291,12 @@ export class WaitQueue {
       const resetMs = usage && Math.max(0, usage.resetAt - this.#clock.monotonic());
       this.#remove(waiter).resolve({ waitMs: 0, remaining: usage && usage.remaining + rest, resetMs });
     };
-    const present = batch.filter((waiter) => this.#waiters.has(waiter));
-    for (const waiter of present) admit(waiter);
-    if (present.length === batch.length) return;
+    let hasCancelled = false;
+    for (const waiter of batch) {
+      if (this.#waiters.has(waiter)) admit(waiter);
+      else hasCancelled = true;
+    }
+    if (!hasCancelled) return;
     for (const waiter of this.#waiters) {
       if (waiter.demand.amount > rest) return;
       admit(waiter);

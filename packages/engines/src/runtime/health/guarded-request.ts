@@ -27,8 +27,11 @@ const SLOW_FAILURE_MS = 250;
 export interface RequestQueue {
   /** When the pool last completed a statement. One request may consist of several. */
   readonly respondedAt: number;
-  /** Calls `send` now, or later if it returns a ticket. Disposing of the ticket leaves the queue. */
-  submit(send: () => Promise<unknown>, timeoutMs: number): Disposable | undefined;
+  /**
+   * Calls `send` now, or later if it returns a ticket. Disposing of the ticket leaves the queue. `send` calls `onEnded`
+   * when its request has settled, and never synchronously.
+   */
+  submit(send: (onEnded: () => void) => void, timeoutMs: number): Disposable | undefined;
 }
 
 export interface GuardOptions {
@@ -79,8 +82,8 @@ export class GuardedRequest<T> {
 
   send(request: () => Promise<T>): Promise<T> {
     const { queue, timeoutMs, overloadedMaxMs = 0 } = this.#options;
-    if (queue === undefined) void this.#send(request);
-    else this.#queued = queue.submit(() => this.#send(request), Math.max(timeoutMs, overloadedMaxMs));
+    if (queue === undefined) this.#send(request);
+    else this.#queued = queue.submit((onEnded) => this.#send(request, onEnded), Math.max(timeoutMs, overloadedMaxMs));
     this.#wasQueued ||= this.#queued !== undefined;
     // After sending, so that the server works in the meantime.
     this.#startStep(this.#startedAt);
@@ -95,23 +98,25 @@ export class GuardedRequest<T> {
     return this.result;
   }
 
-  /** Never rejects. */
-  #send(request: () => Promise<T>): Promise<void> {
-    const { availability } = this.#scope;
+  #send(request: () => Promise<T>, onEnded?: () => void): void {
     this.#noteSent();
-    availability.inFlight += 1;
-    return promiseOf(request).then(
+    this.#scope.availability.inFlight += 1;
+    void promiseOf(request).then(
       (value) => {
         this.#resolve(value);
-        availability.inFlight -= 1;
-        this.#end();
+        this.#settled(onEnded);
       },
       (error: unknown) => {
         if (!this.#isOver) this.#reject(isOutage(error) ? this.#failed(error) : error);
-        availability.inFlight -= 1;
-        this.#end();
+        this.#settled(onEnded);
       },
     );
+  }
+
+  #settled(onEnded: (() => void) | undefined): void {
+    this.#scope.availability.inFlight -= 1;
+    this.#end();
+    onEnded?.();
   }
 
   #noteSent(): void {

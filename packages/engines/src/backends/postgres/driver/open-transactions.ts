@@ -66,12 +66,10 @@ export class OpenTransactions {
     throw new EngineError('unavailable', message, { outcome: 'unknown' });
   }
 
-  /** Checks out a connection that is outside a transaction. */
-  connect(): Promise<PooledConnection> {
+  /** Checks out a connection that is outside a transaction, and passes it through `wrap`. */
+  connect<T>(wrap: (connection: PooledConnection) => T): Promise<T> {
     const checkout = promiseOf(() => this.#pool.connect() as Promise<PooledConnection>);
-    return checkout.then((connection) =>
-      this.#suspects.has(connection) ? this.#skipSuspects(connection) : connection,
-    );
+    return checkout.then((first) => (this.#suspects.has(first) ? this.#skipSuspects(first).then(wrap) : wrap(first)));
   }
 
   async #skipSuspects(first: PooledConnection): Promise<PooledConnection> {
@@ -102,7 +100,7 @@ export class OpenTransactions {
 
   /** Like `pool.query()`, this discards the connection after an error. */
   async #sendOnOwnConnection<T>(send: (client: unknown) => Promise<T>): Promise<T> {
-    const connection = await this.connect();
+    const connection = await this.connect((chosen) => chosen);
     let isBroken = true;
     connection.on('error', ignore);
     try {
@@ -116,6 +114,10 @@ export class OpenTransactions {
   }
 }
 
-/** Like `pool.connect()`, but skips connections with an open transaction. */
-export const connectOutsideTransaction = <C>(pool: { connect(): Promise<C> }): Promise<C> =>
-  (OpenTransactions.of(pool) ?? pool).connect() as Promise<C>;
+/** Like `pool.connect().then(wrap)`, but skips connections with an open transaction. */
+export function connectOutsideTransaction<C, T>(
+  pool: { connect(): Promise<C> },
+  wrap: (connection: C) => T,
+): Promise<T> {
+  return OpenTransactions.of(pool)?.connect((connection) => wrap(connection as C)) ?? pool.connect().then(wrap);
+}

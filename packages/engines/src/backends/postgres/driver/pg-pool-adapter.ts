@@ -52,7 +52,7 @@ export function adaptPgPool(client: PostgresClient): PoolAdapter<PostgresClient>
   if (size === undefined || !has(client, 'totalCount')) return undefined;
   if (!Array.isArray(queue)) throw lacksField('pg', '_pendingQueue', 'renew leases ahead of a backlog');
   const borrow = (onUnusable: () => void): Promise<Checkout<PostgresClient>> =>
-    promiseOf(() => connectOutsideTransaction(pool)).then((connection) => new PgCheckout(connection, onUnusable));
+    promiseOf(() => connectOutsideTransaction(pool, (connection) => new PgCheckout(connection, onUnusable)));
   return {
     size,
     get isEnding() {

@@ -91,7 +91,12 @@ export class JobAdder<In, Tx> {
    * application's call already, or limits its own concurrency.
    */
   addJobs(jobs: readonly NewQueueJob[], tx?: Tx): Promise<AddedIds> {
-    return this.#inOrder(jobs, tx, () => this.#producer.add(jobs, tx), (ids) => ids);
+    return this.#inOrder(
+      jobs,
+      tx,
+      () => this.#producer.add(jobs, tx),
+      (ids) => ids,
+    );
   }
 
   #newJobs(entries: readonly QueueEntry<In>[]): NewQueueJob[] {
@@ -126,7 +131,13 @@ export class JobAdder<In, Tx> {
    *
    * @param length The number of characters in the payloads. If it is set, throws if too many calls are pending.
    */
-  #inOrder<T>(jobs: readonly NewQueueJob[], tx: Tx | undefined, add: () => Promise<AddedIds>, resultOf: (ids: AddedIds) => T, length?: number): Promise<T> {
+  #inOrder<T>(
+    jobs: readonly NewQueueJob[],
+    tx: Tx | undefined,
+    add: () => Promise<AddedIds>,
+    resultOf: (ids: AddedIds) => T,
+    length?: number,
+  ): Promise<T> {
     const sequences = tx === undefined ? sequencesOf(this.#name, jobs) : [];
     return this.#context.state(PendingAdds).run(sequences, add, resultOf, length);
   }
