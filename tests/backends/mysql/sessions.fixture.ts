@@ -3,6 +3,7 @@ import { type MysqlClient, mysql } from '@quorate/engines/mysql';
 import type { Connection } from 'mysql2';
 import { createPool, type PoolConnection, type RowDataPacket } from 'mysql2/promise';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { expectFirstWritesInTheirTransaction } from '../suites/first-writes.fixture.ts';
 import { outboxStoreOf } from '../suites/outbox-store.fixture.ts';
 
 export function testSessions(port: () => number): void {
@@ -313,6 +314,12 @@ export function testSessions(port: () => number): void {
       const [removed] = await pool.query('delete from quorate_outbox where holds = 0');
       expect([sent, removed], beside).toMatchObject([{ status }, { affectedRows: kept }]);
     }
+  });
+
+  test('a first write that the end of its transaction overtakes is refused, also in the next transaction', async () => {
+    const { pool, tx } = await opened('first_writes');
+    await tx.rollback();
+    await expectFirstWritesInTheirTransaction(() => mysql(pool, { stats: false }), tx);
   });
 
   test('the next transaction does not store a result, and failed work leaves no record', async () => {

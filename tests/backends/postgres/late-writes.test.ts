@@ -2,6 +2,7 @@ import { postgres } from '@quorate/engines/postgres';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { PostgresServer, postgresPrograms } from '../../servers/postgres-server.fixture.ts';
+import { expectFirstWritesInTheirTransaction } from '../suites/first-writes.fixture.ts';
 
 const programs = postgresPrograms();
 const INVALID = { code: 'invalid-argument', outcome: 'not-applied' };
@@ -43,6 +44,10 @@ describe.skipIf(programs === undefined)('writes beside the transactions of the a
     await tx.query('commit');
     expect(late).toMatchObject({ reason: INVALID });
     expect(await waitingIn(name)).toEqual(['in time']);
+  });
+
+  test('a first write that the end of its transaction overtakes is refused, also in the next transaction', async () => {
+    await expectFirstWritesInTheirTransaction(() => open(pool), await connect());
   });
 
   test('an adapter is accepted as tx only while its transaction is open', async () => {

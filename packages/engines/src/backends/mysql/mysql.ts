@@ -30,7 +30,7 @@ import { listenForErrors } from '../support/drivers/error-listener.ts';
 import { checkBeforeFirstUse } from '../support/newer-format.ts';
 import { MysqlActors } from './actors.ts';
 import { type MysqlClient, type MysqlPool, type MysqlPromiseClient, type Query, queryOf, unwrapped } from './client.ts';
-import { queryWithin, writeWithin } from './driver/in-transaction.ts';
+import { identifyTransaction, queryWithin, writeWithin } from './driver/in-transaction.ts';
 import { outsideTransactions } from './driver/open-transactions.ts';
 import { adaptMysqlPool } from './driver/pool-adapter.ts';
 import { MysqlDue } from './due.ts';
@@ -168,6 +168,7 @@ export class MysqlBackend implements Backend<MysqlClient> {
       guard: (tx, name, token) => guard(queryWithin(tx), tables, { name, token }),
       records: (tx) => new MysqlRecords(queryWithin(tx), tables, expiry, true),
       logs: (tx) => new MysqlLogs(queryWithin(tx), tables),
+      identify: identifyTransaction,
     };
   }
 

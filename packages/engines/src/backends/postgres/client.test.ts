@@ -160,8 +160,9 @@ test('a transactional write is not sent outside a transaction', async () => {
   expect(asked).toEqual([]);
   status = 'T';
   await send();
-  // Without `prepare()`, the first write reads whether the application has a codec.
-  expect(asked.slice(0, 2)).toEqual(['select', 'insert']);
+  // Without `prepare()`, the first write reads whether the application has a codec, between two queries that identify
+  // the transaction.
+  expect(asked.slice(0, 4)).toEqual(['select', 'select', 'select', 'insert']);
 });
 
 test.each([

@@ -38,7 +38,7 @@ import {
   unwrapped,
 } from './client.ts';
 import { preparedQuery } from './driver/automatic-prepares.ts';
-import { type QueryWithin, queryWithin } from './driver/in-transaction.ts';
+import { identifyTransaction, type QueryWithin, queryWithin } from './driver/in-transaction.ts';
 import { adaptPgPool } from './driver/pg-pool-adapter.ts';
 import type { PgliteClient, PgliteDatabase } from './driver/pglite.ts';
 import { adaptPostgresJs } from './driver/postgres-js-pool-adapter.ts';
@@ -196,6 +196,7 @@ export class PostgresBackend implements Backend<PostgresClient> {
       guard: (tx, name, token) => this.leases.guard(tx, { name, token }),
       records: recordsIn,
       logs: (tx) => new PostgresLogs(within(tx), tablesWithin),
+      identify: (tx) => identifyTransaction(tx, warnings),
     };
   }
 

@@ -7,7 +7,7 @@ import type { SyncStores } from '../../ports/sync-transactions.ts';
 import { Precondition } from '../async/precondition.ts';
 import type { EngineEnv } from '../async/time.ts';
 import { isTransient } from '../errors/classify.ts';
-import { EngineError } from '../errors/engine-error.ts';
+import { EngineError, invalid } from '../errors/engine-error.ts';
 import { REQUEST_TIMEOUT_MS, type Send, withTimeouts } from '../intercept.ts';
 import { withoutAsyncContext } from '../process/async-context.ts';
 import type { Shutdown } from '../shutdown.ts';
@@ -46,8 +46,8 @@ export class CodecUse implements CodecObserver {
   #reading: Promise<boolean> | undefined;
   /** Whether the record existed when this coordinator first read it. */
   #isRequired: boolean | undefined;
-  /** The reads in the application's transactions. Later requests of the same transaction must not overtake them. */
-  readonly #readsWithin = new Map<unknown, Promise<void>>();
+  /** The last call with each `tx` that waits for the record. Later requests must not overtake it. */
+  readonly #waitsWithin = new Map<unknown, Promise<void>>();
   /** Not met once a value has been turned into plain text before the record was read. */
   readonly #mayWrite = new Precondition(async () => {
     await this.prepare();
@@ -124,8 +124,8 @@ export class CodecUse implements CodecObserver {
   /** Like `guard`, before a write through `tx`. Returns undefined if the write may start immediately. */
   checkWithin(tx: unknown): Promise<void> | undefined {
     const isKnown = this.#mayWrite.isMet || this.#isRequired === false;
-    if (isKnown && !this.#readsWithin.has(tx)) return undefined;
-    return this.#readWithin(tx).then(() => {
+    if (isKnown && !this.#waitsWithin.has(tx)) return undefined;
+    return this.#waitWithin(tx).then(() => {
       if (this.#isRequired === true) throw refusal();
     });
   }
@@ -148,25 +148,37 @@ export class CodecUse implements CodecObserver {
       if (hasDigest && !this.#context.values.hasCodec) this.onPlainText();
     };
     if (!this.#isUnread) return check();
-    return (tx === undefined ? this.prepare() : this.#readWithin(tx)).then(check);
+    return (tx === undefined ? this.prepare() : this.#waitWithin(tx)).then(check);
+  }
+
+  /**
+   * Resolves when the record has been read, and the earlier calls with `tx` have gone ahead. The application can end its
+   * transaction meanwhile, and the connection's next user must not commit the write.
+   */
+  #waitWithin(tx: unknown): Promise<void> {
+    const { joined } = this.#context.backend;
+    const wait = async (): Promise<void> => {
+      const earlier = this.#waitsWithin.get(tx)?.catch(() => {});
+      const [begun] = await Promise.all([joined!.identify?.(tx), earlier]);
+      if (this.#isUnread) await this.#readWithin(tx);
+      if (begun !== (await joined!.identify?.(tx)))
+        throw invalid('the transaction has ended, so nothing was written: await every call that uses tx inside it');
+    };
+    const waiting: Promise<void> = wait().finally(() => this.#waitsWithin.get(tx) === waiting && this.#waitsWithin.delete(tx));
+    this.#waitsWithin.set(tx, waiting);
+    return waiting;
   }
 
   /**
    * Prefers another connection, because a read in the caller's transaction would start its snapshot early on MySQL. But
    * none may become free while that transaction is open.
    */
-  #readWithin(tx: unknown): Promise<void> {
-    return this.#readsWithin.getOrInsertComputed(tx, () => {
-      const read = async (): Promise<void> => {
-        if (!this.#isUnread) return;
-        const { joined, meters } = this.#context.backend;
-        const hasOthers = (meters?.pool?.connectionsMax ?? 1) > 1;
-        let isRecorded = hasOthers ? await this.isRecorded(POOL_WAIT_MS).catch(() => undefined) : undefined;
-        isRecorded ??= (await joined!.records(tx).get(KEY)) !== undefined;
-        this.#isRequired ??= isRecorded;
-      };
-      return read().finally(() => this.#readsWithin.delete(tx));
-    });
+  async #readWithin(tx: unknown): Promise<void> {
+    const { joined, meters } = this.#context.backend;
+    const hasOthers = (meters?.pool?.connectionsMax ?? 1) > 1;
+    let isRecorded = hasOthers ? await this.isRecorded(POOL_WAIT_MS).catch(() => undefined) : undefined;
+    isRecorded ??= (await joined!.records(tx).get(KEY)) !== undefined;
+    this.#isRequired ??= isRecorded;
   }
 
   get #isUnread(): boolean {

@@ -82,6 +82,14 @@ export function queryWithin(tx: MysqlClient): Query {
   };
 }
 
+/** The server has no id for a transaction, but counts how many the session has begun and ended. */
+export function identifyTransaction(tx: MysqlClient): Promise<string> | undefined {
+  const query = queryOn(tx);
+  if (endsWithTransaction(tx)) return undefined;
+  const counters = query("show session status where variable_name in ('Com_begin', 'Com_commit', 'Com_rollback')");
+  return counters.then(({ rows }) => JSON.stringify(rows));
+}
+
 const isOutside = ({ serverStatus }: Connection): boolean =>
   typeof serverStatus === 'number' && (serverStatus & (IN_TRANSACTION | AUTOCOMMIT)) === AUTOCOMMIT;
 

@@ -6,6 +6,7 @@ import { endsWithTransaction } from '../../sql/transaction-scope.ts';
 import { isPool, type PostgresClient, type Query, queryOf } from '../client.ts';
 import { notInTransaction } from '../errors.ts';
 import { checkedSender, statusOf } from './checked-sender.ts';
+import { TRANSACTION_START } from '../expressions.ts';
 import { isPglite } from './pglite.ts';
 
 /** Returns the query function for a transaction of the application. */
@@ -40,4 +41,11 @@ export function queryWithin(tx: PostgresClient, warnings: Warnings): Query {
     if (statusOf(tx) === 'I') throw asUnknown(notInTransaction());
     return rows;
   };
+}
+
+/** Returns the start time of the open transaction, unless `tx` cannot outlive it. */
+export function identifyTransaction(tx: PostgresClient, warnings: Warnings): Promise<unknown> | undefined {
+  const query = queryWithin(tx, warnings);
+  if (refusesLateStatements(tx)) return undefined;
+  return query(`select ${TRANSACTION_START} as begun`).then(([row]) => row?.['begun']);
 }
