@@ -19,6 +19,12 @@ local redis = setmetatable({pcall = checked, call = function(...)
   return reply
 end}, {__index = real})`;
 
+/** Like a server that reads each script first, and runs none that contains `text`. */
+const rejecting =
+  (text: string) =>
+  (script: string): string =>
+    script.includes(text) ? "do return {err = 'ERR bad lua script'} end" : '';
+
 describe.skipIf(program === undefined)('a Redis server that restricts scripts', () => {
   let server: RedisServer;
   beforeAll(async () => {
@@ -26,11 +32,12 @@ describe.skipIf(program === undefined)('a Redis server that restricts scripts', 
   });
   afterAll(() => server.stop());
 
-  function open(prelude: string) {
-    const client = new Redis(server.port);
+  function open(prelude: string | ((script: string) => string), username?: string) {
+    const client = new Redis(server.port, username === undefined ? {} : { username, password: 'hush' });
+    const preludeOf = typeof prelude === 'string' ? () => prelude : prelude;
     const call = client.call.bind(client) as (...all: unknown[]) => unknown;
     const restricted = (command: string, script: string, ...rest: unknown[]) =>
-      call(command, command === 'eval' ? `${prelude}\n${script}` : script, ...rest);
+      call(command, command === 'eval' ? `${preludeOf(script)}\n${script}` : script, ...rest);
     const shared = redis(Object.assign(client, { call: restricted }), { onWarning() {} });
     onTestFinished(() => shared.close().finally(() => client.disconnect()));
     return shared;
@@ -42,6 +49,7 @@ describe.skipIf(program === undefined)('a Redis server that restricts scripts', 
       refusing(`string.find(tostring(key), '{', 1, true) and not declared[key] and name ~= 'publish'`),
     ],
     ['cmsgpack', 'local cmsgpack = nil'],
+    ['struct', rejecting('struct.')],
   ])('without %s, it holds locks and is refused for queues', async (need, prelude) => {
     const shared = open(prelude);
     const lock = shared.lock('report');
@@ -50,6 +58,27 @@ describe.skipIf(program === undefined)('a Redis server that restricts scripts', 
     const refusal = { code: 'refused', reason: 'scripts-unsupported', message: expect.stringContaining(need) };
     await expect(shared.queue('emails').add(1)).rejects.toMatchObject(refusal);
     await expect(shared.prepare()).rejects.toMatchObject(refusal);
+  });
+
+  test('if it rejects every script, prepare() says so', async () => {
+    const shared = open(rejecting(''));
+    shared.lock('report');
+    await expect(shared.prepare()).rejects.toMatchObject({
+      reason: 'scripts-unsupported',
+      message: expect.stringMatching(/scripts on this server are rejected.*bad lua script/),
+    });
+  });
+
+  test('a user without scripts is refused, and one with only the keys of rate limits is not', async () => {
+    await server.ask('acl', 'setuser', 'plain', 'on', '>hush', '~*', '+@all', '-@scripting');
+    await server.ask('acl', 'setuser', 'limits', 'on', '>hush', '~quorate:*', '+@all');
+    const [plain, limits] = [open('', 'plain'), open('', 'limits')];
+    for (const shared of [plain, limits]) shared.limit('api', { perSecond: 1, burst: 1 });
+    await expect(plain.prepare()).rejects.toMatchObject({
+      reason: 'permission-denied',
+      message: expect.stringContaining('+@scripting'),
+    });
+    await limits.prepare();
   });
 
   test('without TIME, it carries messages and is refused for caches and locks', async () => {

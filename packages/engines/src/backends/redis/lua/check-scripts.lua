@@ -1,5 +1,5 @@
--- Tries what Quorate's scripts need, and changes nothing. KEYS: any key. Returns the name of each need that has failed,
--- followed by its error.
+-- Tries what Quorate's scripts need, and changes nothing. Calls of `try` follow, and then `return failures`: the name
+-- of each need that has failed, followed by its error.
 
 local failures = {}
 local function try(need, attempt)
@@ -9,8 +9,3 @@ local function try(need, attempt)
   failures[#failures + 1] = need
   failures[#failures + 1] = failure
 end
-try('time', function() return redis.pcall('time') end)
-try('keys', function() return redis.pcall('exists', KEYS[1] .. ':undeclared') end)
-try('json', function() return cjson.encode(1) end)
-try('packing', function() return struct.pack('B', 1) .. cmsgpack.pack(1) end)
-return failures
