@@ -322,7 +322,7 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       };
       const shared = postgres(explaining, { schema: 'unknown' });
       await shared.prepare();
-      const options = { max: 1000, windowMs: 60_000 };
+      const options = { max: 1000, windowMs: 30_000 };
       await shared.limit('old', options).acquire();
       await client.query('analyze unknown.quorate_quota');
       await shared.limit('new', options).acquire({ amount: 100 });
@@ -368,9 +368,9 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
           client.query(text, values).finally(() => rival.query('rollback'));
         const shared = postgres({ query }, { schema: 'rivals' });
         await shared.prepare();
-        await rival.query(`insert into rivals.quorate_quota select 'x@3/60000', generate_series(0, 2), now()`);
+        await rival.query(`insert into rivals.quorate_quota select 'x@3/30000', generate_series(0, 2), now()`);
         await rival.query('begin; select from rivals.quorate_quota limit 2 for update');
-        expect(await shared.limit('x', { max: 3, windowMs: 60_000 }).tryAcquire({ amount: 2 })).toMatchObject({
+        expect(await shared.limit('x', { max: 3, windowMs: 30_000 }).tryAcquire({ amount: 2 })).toMatchObject({
           taken: true,
         });
       }),

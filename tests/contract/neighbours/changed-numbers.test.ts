@@ -81,6 +81,17 @@ test('the processes of a rolling deployment count the calls of each other', asyn
   expect([await before!.remaining(), await after!.remaining()]).toEqual([2, 4]);
 });
 
+test('a quota per minute that is lowered admits no more than before', async () => {
+  await using world = sandbox({ ioMaxMs: 0 });
+  const [before, after] = [100, 50].map((max) => world.instance().limit('limit', { max, windowMs: 60_000 }));
+  await before!.acquire({ amount: 100 });
+  await world.advance(10_000);
+  const soon = await after!.tryAcquire();
+  await world.advance(51_000);
+  const later = await after!.tryAcquire({ amount: 50 });
+  expect({ soon: soon.taken, later: later.taken }).toEqual({ soon: false, later: true });
+});
+
 test('reset() also clears the calls under an earlier max', async () => {
   await using world = sandbox({ ioMaxMs: 0 });
   const [before, after] = [10, 5].map((max) => world.instance().limit('limit', { max, windowMs }));

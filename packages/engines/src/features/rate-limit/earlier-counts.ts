@@ -40,7 +40,7 @@ interface EarlierCounter extends StoredCounter {
 }
 
 /** Whether other counters can count towards such a quota. */
-export const hasEarlierCounts = ({ windowMs }: Quota): boolean => windowMs > SHORT_MS;
+export const hasEarlierCounts = ({ windowMs }: Quota): boolean => windowMs >= SHORT_MS;
 
 export class EarlierCounts {
   readonly #context: Context<unknown>;
@@ -106,7 +106,9 @@ export class EarlierCounts {
       const id = nowMs > atMs + UNCONFIRMED_MS ? `${atMs} ${stored.name}` : undefined;
       return { ...stored, quota: { max, windowMs }, id };
     });
-    if (backend.isInProcess !== true && nowMs <= (this.#sinceMs ?? nowMs) + windowMs + SHORT_MS) {
+    // The counter without numbers costs a request for each key, and its last minute has passed during the upgrade.
+    const mayHaveUnnumbered = backend.isInProcess !== true && windowMs > SHORT_MS;
+    if (mayHaveUnnumbered && nowMs <= (this.#sinceMs ?? nowMs) + windowMs + SHORT_MS) {
       this.#learnSince();
       const stored = counterOf(undefined);
       counters.push({ ...stored, quota, id: `${stored.isBucketed} ${windowMs} ${stored.name}` });

@@ -1,7 +1,7 @@
 /**
  * Options of `shared.limit()`. Set either `perSecond` for a token bucket, or `max` and `windowMs` for a sliding window.
  * A coordinator refuses other numbers under a name that it already uses. If a deployment changes only `max`
- * of a window longer than a minute, the earlier calls still count. Any other change starts a new count.
+ * of a window of at least a minute, the earlier calls still count. Any other change starts a new count.
  */
 export interface RateLimiterOptions {
   /** The sustained rate per second. */
