@@ -27,6 +27,8 @@ export interface Setup {
   readonly itemMs: number;
   /** The number of fatal jobs that arrive later on a queue of their own, one per minute. */
   readonly lateFatal: number;
+  /** Another feature, which has one healthy item that takes as long as a video. It then replaces the videos. */
+  readonly longFeature?: string;
 }
 
 export interface Report {
@@ -54,6 +56,7 @@ export async function runBesideOtherQueues(name: string, seed: bigint, fixed: Pa
     ...fixed,
   };
   const [items, fatal] = [[0, 1], dice.below(2)];
+  const long = setup.longFeature === undefined ? undefined : SUBJECTS[setup.longFeature]!;
   const server = world.node('server');
   server.start(() => {});
   await world.run({ forMs: 1 });
@@ -92,6 +95,7 @@ export async function runBesideOtherQueues(name: string, seed: bigint, fixed: Pa
     });
     shared.queue('late').work(() => crash(0));
     subject.work(shared, handle, 10, items);
+    long?.work(shared, () => sleep(env, setup.videoMs), 10, [0]);
   };
   const restart = (node: SimNode): void => {
     for (const [id, env] of running) if (env === node.env) running.delete(id);
@@ -105,20 +109,24 @@ export async function runBesideOtherQueues(name: string, seed: bigint, fixed: Pa
     const queues = ['mail', 'videos', 'late'].map((each) => shared.queue<number>(each));
     const [mail, videos, late] = queues;
     await subject.submit?.(shared, items);
+    await long?.submit?.(shared, [0]);
     for (let n = 0; n < setup.workers; n++) {
       const node = world.node(`worker-${n}`);
       world.at(world.nowMs, 'start', () => node.start((own) => start(node, own)));
     }
     let givenUp: readonly number[] | undefined;
+    let longGivenUp: readonly number[] | undefined = long === undefined ? [] : undefined;
     for (let atMs = 0; ; atMs += MAIL_EVERY_MS) {
       if (atMs > 0) givenUp ??= await subject.givenUp(shared, items);
+      if (atMs > 0) longGivenUp ??= await long!.givenUp(shared, [0]);
       const isLate = atMs > 0 && atMs <= setup.lateFatal * 60_000;
       if (isLate && atMs % 60_000 === 0) await late!.add(0);
-      if (givenUp === undefined && atMs < VIDEOS_UNTIL_MS && atMs % VIDEO_EVERY_MS === 0)
+      if (long === undefined && givenUp === undefined && atMs < VIDEOS_UNTIL_MS && atMs % VIDEO_EVERY_MS === 0)
         await videos!.add(world.nowMs);
       const counts = await Promise.all(queues.map((queue) => queue.counts()));
       const isDrained = counts.every((each) => each.waiting + each.delayed + each.running === 0);
-      if (givenUp !== undefined && isDrained && !isLate) return { givenUp, dead: counts.map(({ dead }) => dead) };
+      if (givenUp !== undefined && longGivenUp !== undefined && isDrained && !isLate)
+        return { givenUp, longGivenUp, dead: counts.map(({ dead }) => dead) };
       await mail!.add(world.nowMs);
       await sleep(env, MAIL_EVERY_MS);
     }
@@ -128,7 +136,7 @@ export async function runBesideOtherQueues(name: string, seed: bigint, fixed: Pa
     throw new Error(`${replay}: ${(cause as Error).message}`, { cause });
   });
   expect({ ended, overlaps }, replay).toEqual({
-    ended: { givenUp: [fatal], dead: [0, 0, setup.lateFatal] },
+    ended: { givenUp: [fatal], longGivenUp: [], dead: [0, 0, setup.lateFatal] },
     overlaps: [],
   });
   if (setup.lateFatal === 0) expect(report.mailDelayMs, replay).toBeLessThan(MAIL_DELAY_TTLS * ttlMs);
