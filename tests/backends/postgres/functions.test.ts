@@ -52,6 +52,39 @@ describe.skipIf(programs === undefined)('the SQL functions of PostgreSQL', () =>
     expect((await shared.queues()).map(({ name }) => name)).toEqual(['bills']);
   });
 
+  test('a generated default has one value in every attempt of a job, and in every replay of a run', async () => {
+    const { shared, pool } = await open('defaults');
+    let references = 0;
+    const validate = (value: unknown) => ({ value: { reference: ++references, ...(value as object) } });
+    const schema = { '~standard': { version: 1, validate } } as const;
+    const seen = { job: [] as unknown[], input: [] as unknown[], signal: [] as unknown[] };
+    await pool.query(`select quorate_add_job('q', '{}'), quorate_start_run('w', 'a', '{}')`);
+    await pool.query(`select quorate_signal('w', 'a', 'paid', '{}')`);
+    const failOnce = ({ data }: { data: unknown }) => seen.job.push(data) === 1 && Promise.reject(new Error('again'));
+    shared.queue('q', { schema }).work(failOnce, { ...QUICK, retryDelayMs: () => 0 });
+    const workflow = shared.workflow(
+      'w',
+      async (wf, input) => {
+        seen.input.push(input);
+        seen.signal.push(await wf.receive('paid'));
+        await wf.step('charge', () => {});
+        await wf.receive('shipped');
+      },
+      { schema, signals: { paid: schema, shipped: schema } },
+    );
+    const first = workflow.work(QUICK);
+    await expect.poll(() => seen.signal, SOON).toHaveLength(1);
+    await first.stop();
+    workflow.work(QUICK);
+    await pool.query(`select quorate_signal('w', 'a', 'shipped', '{}')`);
+    await workflow.result('a');
+    await expect.poll(() => seen.job, SOON).toHaveLength(2);
+    for (const [name, values] of Object.entries(seen)) {
+      expect(values.slice(0, 2), name).toEqual([{ reference: expect.any(Number) }, values[0]]);
+      expect(values.at(-1), name).toEqual(values[0]);
+    }
+  });
+
   test('an id adds a job once, and run_at delays it', async () => {
     const { shared, pool } = await open('ids');
     const add = `select quorate_add_job('q', '1', id => 'once', run_at => '2999-01-01Z') as id`;

@@ -166,6 +166,47 @@ test('stripped fields are not stored, and a repeat is compared by its input', as
   expect(stored).toEqual(Array(2).fill({ amount: 20, reference: expect.any(String) }));
 });
 
+describe('a value whose readers generate their own defaults', () => {
+  /** Each sends `value`, and returns what is stored of it. */
+  const SENDERS: Record<
+    string,
+    (shared: Coordinator, schema: QueueSchema<Fields, Fields>, value: Fields) => Promise<unknown>
+  > = {
+    async 'the schedule of a queue'(shared, schema, input) {
+      const { schedules } = shared.queue('queue', { schema });
+      await schedules.put('id', { everyMs: 1000, input });
+      return (await schedules.get('id'))!.input;
+    },
+    async 'the schedule of a workflow'(shared, schema, input) {
+      const { schedules } = shared.workflow('workflow', async () => {}, { schema });
+      await schedules.put('id', { everyMs: 1000, input });
+      return (await schedules.get('id'))!.input;
+    },
+    async 'a signal, whose repeat is compared by its input'(shared, schema, value) {
+      const workflow = shared.workflow('workflow', async () => {}, { signals: { paid: schema } });
+      await workflow.start('id');
+      const send = (each: Fields) => workflow.signal('id', 'paid', each, { dedupeKey: 'key' });
+      await send(value);
+      await send(value);
+      await expect(send({ ...value, password: 'other' })).rejects.toMatchObject({ code: 'mismatch' });
+      return (await workflow.get('id'))!.signals[0]!.value;
+    },
+  };
+  const nested = schemaOf(({ items }) => ({ items: (items as Fields[]).map(({ amount }) => ({ amount })) }));
+  const renaming = schemaOf(({ total = 0, amount = total, reference = ++references }) => ({ amount, reference }));
+
+  describe.each(Object.entries(SENDERS))('%s', (_name, send) => {
+    test.each([
+      ['loses the stripped fields, and gets no default', generating(true), INPUT, { amount: 20 }],
+      ['loses them at every depth', nested, { items: [INPUT] }, { items: [{ amount: 20 }] }],
+      ['keeps a field that decides the output', renaming, { total: 20 }, { total: 20 }],
+    ])('%s', async (_title, schema, value, stored) => {
+      await using box = sandbox({ ioMaxMs: 0 });
+      expect(await box.result(send(box.instance(), schema, value))).toEqual(stored);
+    });
+  });
+});
+
 test('each job of a schedule has its own generated default', async () => {
   await using box = sandbox({ ioMaxMs: 0 });
   const queue = box.instance().queue('queue', { schema: generating() });

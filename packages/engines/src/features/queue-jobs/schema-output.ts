@@ -5,16 +5,16 @@
 import { isPlain } from '@quorate/patterns/base';
 import { invalid } from '../../runtime/errors/engine-error.ts';
 import { isSameValue } from '../../runtime/values/compare.ts';
-import { deserialise, serialise } from '../../runtime/values/format.ts';
+import { ACCEPTED, deserialise, serialise, storedCopy } from '../../runtime/values/format.ts';
 import { byteLength } from '../../runtime/values/size.ts';
 import type { Values } from '../../runtime/values/values.ts';
 import { VALUE_MAX_BYTES } from './new-jobs.ts';
 import { type Owner, type QueueSchema, validatedEagerly, validateSynchronously } from './schema.ts';
 
 /** Yields each value to validate, and receives the schema's output or error. So one rule serves both kinds of schema. */
-type Decision = Generator<unknown, string, unknown>;
+type Decision<T> = Generator<unknown, T, unknown>;
 
-/** Each method takes the stored form of a value, and returns the one to store instead. */
+/** The `settle` methods take the stored form of a value, and return the one to store instead. */
 export class SchemaOutputs {
   readonly #values: Values;
   readonly #schema: QueueSchema;
@@ -28,34 +28,26 @@ export class SchemaOutputs {
   }
 
   /** Rejects if the value does not match, or if its readers would get different outputs. */
-  async settle(data: string, what: string): Promise<string> {
-    const decision = this.#decide(data, what);
-    let step = decision.next();
-    while (!step.done) {
-      const validating = Promise.try(validatedEagerly, this.#schema, step.value, what, this.#owner);
-      step = await validating.then(
-        (output) => decision.next(output),
-        (error: unknown) => decision.throw(error),
-      );
-    }
-    return step.value;
+  settle(data: string, what: string): Promise<string> {
+    return this.#drive(this.#decide(data, what), what);
   }
 
   /** Like `settle`, inside a synchronous transaction. */
   settleSynchronously(data: string, what: string): string {
-    const decision = this.#decide(data, what);
-    const advance = (value: unknown): IteratorResult<unknown, string> => {
-      let output: unknown;
-      try {
-        output = validateSynchronously(this.#schema, value, what, this.#owner);
-      } catch (error) {
-        return decision.throw(error);
-      }
-      return decision.next(output);
-    };
-    let step = decision.next();
-    while (!step.done) step = advance(step.value);
-    return step.value;
+    return this.#driveSynchronously(this.#decide(data, what), what);
+  }
+
+  /**
+   * Returns `input` without the fields that the schema strips, and without its defaults. It is for a value whose readers
+   * generate their own. Rejects if the value does not match.
+   */
+  strip(input: unknown, what: string): Promise<unknown> {
+    return this.#drive(stripped(input), what);
+  }
+
+  /** Like `strip`, inside a synchronous transaction. */
+  stripSynchronously(input: unknown, what: string): unknown {
+    return this.#driveSynchronously(stripped(input), what);
   }
 
   /**
@@ -69,7 +61,34 @@ export class SchemaOutputs {
     return settled;
   }
 
-  *#decide(data: string, what: string): Decision {
+  async #drive<T>(decision: Decision<T>, what: string): Promise<T> {
+    let step = decision.next();
+    while (!step.done) {
+      const validating = Promise.try(validatedEagerly, this.#schema, step.value, what, this.#owner);
+      step = await validating.then(
+        (output) => decision.next(output),
+        (error: unknown) => decision.throw(error),
+      );
+    }
+    return step.value;
+  }
+
+  #driveSynchronously<T>(decision: Decision<T>, what: string): T {
+    const advance = (value: unknown): IteratorResult<unknown, T> => {
+      let output: unknown;
+      try {
+        output = validateSynchronously(this.#schema, value, what, this.#owner);
+      } catch (error) {
+        return decision.throw(error);
+      }
+      return decision.next(output);
+    };
+    let step = decision.next();
+    while (!step.done) step = advance(step.value);
+    return step.value;
+  }
+
+  *#decide(data: string, what: string): Decision<string> {
     // The schema may modify its argument, so each use of the input parses it again.
     const input = this.#values.unseal(data);
     const output = yield deserialise(input);
@@ -97,12 +116,47 @@ function storableText(output: unknown): string | undefined {
 }
 
 /** Whether the schema accepts its own output, and returns it as it is. */
-function* isUnchanged(text: string): Generator<unknown, boolean, unknown> {
+function* isUnchanged(text: string): Decision<boolean> {
   try {
     return isSameValue(yield deserialise(text), deserialise(text));
   } catch {
     return false;
   }
+}
+
+function* stripped(input: unknown): Decision<unknown> {
+  const copyOf = (value: unknown): unknown => storedCopy('the value', value, ACCEPTED);
+  const output = yield copyOf(input);
+  const rest = membersAlsoIn(input, output);
+  const text = rest === input ? undefined : storableText(output);
+  if (text === undefined || !(yield* isUnchanged(text))) return input;
+  try {
+    // A field can be missing from the output and still decide it, as when the schema renames it.
+    return isSameUnlessGenerated(output, yield copyOf(rest), yield copyOf(input)) ? rest : input;
+  } catch {
+    return input;
+  }
+}
+
+/** Returns `input` itself if `output` has all of its members, at every depth. */
+function membersAlsoIn(input: unknown, output: unknown): unknown {
+  const isList = Array.isArray(input) && Array.isArray(output) && input.length === output.length;
+  if (!isList && !(isPlain(input) && isPlain(output))) return input;
+  const all = Object.entries(input);
+  const kept = all
+    .filter(([name]) => Object.hasOwn(output, name))
+    .map(([name, part]) => [name, membersAlsoIn(part, Object(output)[name])] as const);
+  if (kept.length === all.length && kept.every(([, part], index) => Object.is(part, all[index]![1]))) return input;
+  return isList ? kept.map(([, part]) => part) : Object.fromEntries(kept);
+}
+
+/** Whether `other` equals `output`, apart from the values that differ in `again`, a second output for the same input. */
+function isSameUnlessGenerated(output: unknown, other: unknown, again: unknown): boolean {
+  if (isSameValue(output, again)) return isSameValue(output, other);
+  if (!(isPlain(output) || Array.isArray(output))) return true;
+  return Object.entries(output).every(([name, part]) =>
+    isSameUnlessGenerated(part, Object(other)[name], Object(again)[name]),
+  );
 }
 
 /** Deeper parts count as alike, which also ends the comparison of a circular value. */

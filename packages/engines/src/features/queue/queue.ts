@@ -102,7 +102,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
 
   /** The stored schedules that add jobs to this queue. The queue's workers run these schedules. */
   get schedules(): Schedules<In, Tx> {
-    const owner = { timeoutMs: this.#timeoutMs, outputs: this.schemaOutputs, defaultInput: null };
+    const owner = { timeoutMs: this.#timeoutMs, schema: this.#schema, defaultInput: null };
     this.#schedules ??= new Schedules(this.#context, { ...scheduleTargetOf(this.#context, this), ...owner });
     return this.#schedules;
   }

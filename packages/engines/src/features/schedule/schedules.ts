@@ -18,8 +18,8 @@ import { checkNewZone } from '../calendar/zone.ts';
 import { storedIdOf } from '../queue-jobs/job-ids.ts';
 import { JOB_OPTIONS, jobOptionsFor } from '../queue-jobs/job-options.ts';
 import { newJob } from '../queue-jobs/new-jobs.ts';
-import { type QueueSchema, validated, validateSynchronously } from '../queue-jobs/schema.ts';
-import type { SchemaOutputs } from '../queue-jobs/schema-output.ts';
+import type { QueueSchema } from '../queue-jobs/schema.ts';
+import { SchemaOutputs } from '../queue-jobs/schema-output.ts';
 import { queueStoreOf } from '../queue-jobs/store.ts';
 import { withLastFailures } from './last-failures.ts';
 import type { ScheduleCallOptions, ScheduleDefinition, ScheduleInfo, ScheduleListOptions } from './options.ts';
@@ -62,9 +62,8 @@ const CLOCK_WAIT_MS = 250;
 
 export interface ScheduleOwner extends ScheduleTarget {
   readonly timeoutMs: number;
+  /** The schedule stores none of its defaults, so that each job or run gets generated ones of its own. */
   readonly schema?: QueueSchema | undefined;
-  /** Only a queue has it. The schedule keeps its input, so that each job gets generated defaults of its own. */
-  readonly outputs?: SchemaOutputs | undefined;
   /** Stands in for a missing input. */
   readonly defaultInput?: null;
   /** Default `queue`. */
@@ -82,6 +81,7 @@ export class Schedules<I = unknown, Tx = never> {
   readonly #owner: ScheduleOwner;
   readonly #store: ScheduleStore<unknown>;
   readonly #rules: ScheduleRules;
+  readonly #outputs: SchemaOutputs | undefined;
 
   /** @internal */
   constructor(context: Context<unknown>, owner: ScheduleOwner) {
@@ -89,6 +89,7 @@ export class Schedules<I = unknown, Tx = never> {
     this.#owner = owner;
     this.#store = new ScheduleStore(context, owner.queue, owner.timeoutMs);
     this.#rules = context.state(ScheduleRules);
+    this.#outputs = owner.schema && new SchemaOutputs(context.values, owner.schema, this.#kind);
   }
 
   /**
@@ -100,10 +101,12 @@ export class Schedules<I = unknown, Tx = never> {
    */
   async put(id: string, definition: ScheduleDefinition<I>, options: ScheduleCallOptions<Tx> = {}): Promise<void> {
     const tx = txOf(id, options);
-    const stored = this.#stored(definition);
-    const { schema, outputs } = this.#owner;
-    if (outputs !== undefined) await outputs.settle(stored.input ?? 'null', 'input');
-    else if (schema !== undefined) await validated(schema, this.#inputOf(stored), 'input', this.#kind);
+    let stored = this.#stored(definition);
+    const outputs = this.#outputs;
+    if (outputs !== undefined) {
+      if (this.#kind === 'queue') await outputs.settle(stored.input ?? 'null', 'input');
+      stored = this.#withInput(stored, await outputs.strip(this.#inputOf(stored), 'input'));
+    }
     await this.#readClock(tx);
     let isTimerKept = false;
     const change: Change = (before) => {
@@ -211,10 +214,12 @@ export class Schedules<I = unknown, Tx = never> {
     const apply = (id: string, change: Change): boolean => this.#store.changeWithin(checkId(id), change, tx);
     const methods: SchedulesWithin<I> = {
       put: (id, definition) => {
-        const stored = this.#stored(definition);
-        const { schema, outputs } = this.#owner;
-        if (outputs !== undefined) outputs.settleSynchronously(stored.input ?? 'null', 'input');
-        else if (schema !== undefined) validateSynchronously(schema, this.#inputOf(stored), 'input', this.#kind);
+        let stored = this.#stored(definition);
+        const outputs = this.#outputs;
+        if (outputs !== undefined) {
+          if (this.#kind === 'queue') outputs.settleSynchronously(stored.input ?? 'null', 'input');
+          stored = this.#withInput(stored, outputs.stripSynchronously(this.#inputOf(stored), 'input'));
+        }
         apply(id, (record) => this.#rules.defined(record, stored, this.#now));
       },
       pause: (id) => apply(id, this.#pausing(true)),
@@ -268,6 +273,10 @@ export class Schedules<I = unknown, Tx = never> {
 
   #inputOf({ input }: StoredDefinition): unknown {
     return input === undefined ? this.#owner.defaultInput : this.#context.values.decode(input);
+  }
+
+  #withInput(stored: StoredDefinition, input: unknown): StoredDefinition {
+    return { ...stored, input: stored.input && this.#context.values.encode('input', input, INPUT_MAX_BYTES) };
   }
 
   #infoOf(id: string, record: ScheduleRecord): ScheduleInfo<I> {

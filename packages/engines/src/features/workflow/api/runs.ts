@@ -188,8 +188,8 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
   async request(id: string, ...rest: readonly unknown[]): Promise<unknown> {
     const [name, value = true, options = {}] = rest as [string, unknown?, WorkflowRequestOptions?];
     this.jobId(id);
-    const signal = this.#sender.message(name, value, options);
-    if (this.#signals !== undefined) await this.#sender.validate(signal);
+    const given = this.#sender.message(name, value, options);
+    const signal = this.#signals === undefined ? given : await this.#sender.validated(given);
     const target: RequestTarget = {
       store: this.store,
       reading: this.#reading,

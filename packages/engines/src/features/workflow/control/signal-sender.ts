@@ -6,6 +6,7 @@ import { comparesContent } from '../../../runtime/identity.ts';
 import { randomId } from '../../../runtime/random-id.ts';
 import { checkName } from '../../../runtime/validation/arguments.ts';
 import { validated, validateSynchronously } from '../../queue-jobs/schema.ts';
+import { SchemaOutputs } from '../../queue-jobs/schema-output.ts';
 import type { CheckedSchemas } from '../definition/contract.ts';
 import type { Definition, WorkflowSignalOptions } from '../definition/options.ts';
 import { schemaOf } from '../definition/schemas.ts';
@@ -57,30 +58,31 @@ export class SignalSender {
     const signal = this.message(name, value, options);
     const { schema, signals } = this.#schemas ?? {};
     if (signal.start !== undefined) checkName(id, 'id');
-    if ((signals ?? (signal.start && schema)) !== undefined) await this.validateAll(signal);
-    if (options.tx === undefined) return this.#send(id, signal, options);
-    const { data, key } = this.#relayJob(id, signal, options);
+    const valid = (signals ?? (signal.start && schema)) === undefined ? signal : await this.validated(signal);
+    if (options.tx === undefined) return this.#send(id, valid, options);
+    const { data, key } = this.#relayJob(id, signal, valid.value, options);
     await this.#store.signalQueue.add(data, { tx: options.tx, key });
     return undefined;
   }
 
-  /** Validates a signal's value and its `startWith`. */
-  async validateAll(signal: Signal): Promise<void> {
-    const { schema, signals } = this.#schemas ?? {};
-    if (signals !== undefined) await this.validate(signal);
+  /** Validates a signal's value and its `startWith`. Returns the signal without the fields that its schema strips. */
+  async validated(signal: Signal): Promise<Signal> {
+    const outputs = this.#outputsOf(signal);
+    const value = outputs ? await outputs.strip(signal.value, `the signal ${shown(signal.name)}`) : signal.value;
+    const schema = this.#schemas?.schema;
     if (signal.start !== undefined && schema !== undefined)
       await validated(schema, storable('startWith', signal.start.input), 'startWith', 'workflow');
+    return { ...signal, value };
   }
 
   signalWithin(tx: unknown, id: string, name: string, value: unknown, options: Options): void {
     const signal = this.message(name, value, options);
-    const schema = schemaOf(this.#schemas?.signals, name);
-    const what = `the signal ${shown(name)}`;
-    if (schema !== undefined) validateSynchronously(schema, storable(what, value), what, 'workflow');
+    const outputs = this.#outputsOf(signal);
+    const stripped = outputs ? outputs.stripSynchronously(signal.value, `the signal ${shown(name)}`) : signal.value;
     if (signal.start !== undefined) checkName(id, 'id');
     if (signal.start !== undefined && this.#schemas?.schema !== undefined)
       validateSynchronously(this.#schemas.schema, storable('startWith', signal.start.input), 'startWith', 'workflow');
-    this.#store.signalQueue.addWithin(tx, [this.#relayJob(id, signal, options)]);
+    this.#store.signalQueue.addWithin(tx, [this.#relayJob(id, signal, stripped, options)]);
   }
 
   message(name: string, value: unknown, options: Options): Signal {
@@ -107,10 +109,9 @@ export class SignalSender {
     });
   }
 
-  /** Validates the signal's value. The schema gets a copy, because it may modify its argument. */
-  validate({ name, value }: Signal): Promise<unknown> {
-    const what = `the signal ${shown(name)}`;
-    return validated(schemaOf(this.#schemas?.signals, name)!, storable(what, value), what, 'workflow');
+  #outputsOf({ name }: Signal): SchemaOutputs | undefined {
+    const schema = schemaOf(this.#schemas?.signals, name);
+    return schema && new SchemaOutputs(this.#store.context.values, schema, 'workflow');
   }
 
   /** Like `deliver`, but counts the call in `pendingCalls`, and throws if too many calls are pending. */
@@ -119,7 +120,10 @@ export class SignalSender {
     return this.#store.context.pendingCalls.run(size, () => this.deliver(id, signal, options));
   }
 
-  #relayJob(id: string, message: Signal, { whenUsed, ifRunning }: Options): { data: RelayedSignal; key: string } {
+  /** A signal with a `dedupeKey` keeps its stripped fields, because the relay computes its fingerprint from the value. */
+  #relayJob(id: string, signal: Signal, stripped: unknown, options: Options): { data: RelayedSignal; key: string } {
+    const { whenUsed, ifRunning } = options;
+    const message = isKeyed(signal) ? signal : { ...signal, value: stripped };
     return { data: { id, message, whenUsed, ifRunning }, key: jobIdOf(this.#store.workflow, id) };
   }
 

@@ -124,9 +124,9 @@ export class RunActions {
     const identity =
       given.dedupeKey === undefined && ({ dedupeKey: `event ${cause.id()}`, whenUsed: 'ignore' } as const);
     const options = { ...given, ...identity, ...cause.onBehalf };
-    const message = this.#runs.sender.message(name, 'value' in action ? action.value : true, options);
-    if (message.start !== undefined) checkName(id, 'id');
-    await this.#runs.sender.validateAll(message);
+    const unchecked = this.#runs.sender.message(name, 'value' in action ? action.value : true, options);
+    if (unchecked.start !== undefined) checkName(id, 'id');
+    const message = await this.#runs.sender.validated(unchecked);
     const signal = message.start === undefined ? message : { ...message, start: { ...message.start, origin } };
     return { ...common, kind: 'signal', signal, options };
   }
