@@ -27,9 +27,12 @@ test.each([
   ['cron jobs', 200_000],
   ['sagas', 200_000],
   ['outboxes', 25_000],
-])('a fatal job delays other queues only briefly beside %s, which it cannot interrupt', async (longFeature, videoMs) => {
-  for (const seed of SLOW_SEEDS) await runBesideOtherQueues('queues', seed, { longFeature, videoMs });
-});
+])(
+  'a fatal job delays other queues only briefly beside %s, which it cannot interrupt',
+  async (longFeature, videoMs) => {
+    for (const seed of SLOW_SEEDS) await runBesideOtherQueues('queues', seed, { longFeature, videoMs });
+  },
+);
 
 test('long jobs that heed their signal do not wait for each other after a fatal job', async () => {
   const setup = { workers: 1, heedsSignal: true, videoMs: 600_000, fatalAfterMs: 0 };

@@ -164,7 +164,9 @@ export class CodecUse implements CodecObserver {
       if (begun !== (await joined!.identify?.(tx)))
         throw invalid('the transaction has ended, so nothing was written: await every call that uses tx inside it');
     };
-    const waiting: Promise<void> = wait().finally(() => this.#waitsWithin.get(tx) === waiting && this.#waitsWithin.delete(tx));
+    const waiting: Promise<void> = wait().finally(
+      () => this.#waitsWithin.get(tx) === waiting && this.#waitsWithin.delete(tx),
+    );
     this.#waitsWithin.set(tx, waiting);
     return waiting;
   }
