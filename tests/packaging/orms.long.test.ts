@@ -11,7 +11,7 @@ const app = temporaryProjects()('orms');
 const programs = postgresPrograms();
 
 const LIBRARIES = ['drizzle-orm@0.45', 'knex@3', 'kysely@0.29', 'sequelize@6', 'typeorm@1'];
-const DRIVERS = ['pg', '@types/pg', 'postgres@4', 'mysql2', '@electric-sql/pglite'];
+const DRIVERS = ['pg', '@types/pg', 'postgres@4', 'mysql2', '@electric-sql/pglite', '@electric-sql/pglite-socket'];
 const PRISMA = ['prisma@7', '@prisma/client@7', '@prisma/adapter-pg@7', '@prisma/orm-postgres@8'];
 const SCHEMA = `
 generator client {
@@ -29,6 +29,10 @@ const INSTALL_MS = 600_000;
 
 beforeAll(async () => {
   await app.npmInstall('--ignore-scripts', await tarball(app), ...LIBRARIES, ...DRIVERS, ...PRISMA, '@types/node@26');
+  app.write('schema.prisma', SCHEMA);
+  // Generating the client needs neither the migration engine, which Prisma would download, nor its update check.
+  const offline = { PRISMA_SCHEMA_ENGINE_BINARY: process.execPath, CHECKPOINT_DISABLE: '1' };
+  await app.run(app.path('node_modules/.bin/prisma'), ['generate'], offline);
 }, INSTALL_MS);
 
 /** Type-checks and runs the program, and compares what it reports for each of the libraries. */
@@ -58,20 +62,17 @@ const ON_BOTH = ['drizzle', 'kysely', 'knex', 'typeorm', 'sequelize'];
 test.skipIf(programs === undefined)('PostgreSQL: each ORM shares its transactions with Quorate', async () => {
   const server = await PostgresServer.start(programs!);
   onTestFinished(() => server.stop());
-  app.write('schema.prisma', SCHEMA);
-  // Generating the client needs neither the migration engine, which Prisma would download, nor its update check.
-  const offline = { PRISMA_SCHEMA_ENGINE_BINARY: process.execPath, CHECKPOINT_DISABLE: '1' };
-  await app.run(app.path('node_modules/.bin/prisma'), ['generate'], offline);
   const url = `postgres://postgres@${server.host}:${server.port}/postgres`;
   await expectAdapters('postgres', url, [...ON_BOTH, 'prisma-7', 'prisma-8', 'drizzle-postgres-js']);
 });
 
-test('the sandbox: each ORM runs in its transactions, and Drizzle and Kysely pass theirs', async () => {
+test('the sandbox: each ORM runs in its transactions, or passes its own', async () => {
   app.write('sandbox.mts', readFileSync(new URL('testdata/orms-sandbox.mts.txt', import.meta.url), 'utf8'));
   await app.run(join(REPOSITORY, 'node_modules/.bin/tsc'), [...TSC_FLAGS, '--ignoreConfig', 'sandbox.mts']);
   expect(JSON.parse(await app.run(process.execPath, ['sandbox.mjs']))).toEqual({
     notes: ['drizzle', 'knex', 'kysely', 'typeorm'],
-    jobs: ['drizzle', 'kysely'],
+    jobs: ['drizzle', 'kysely', 'prisma-7', 'prisma-8', 'sequelize'],
+    results: { 'prisma-7': ['completed', 1], 'prisma-8': ['completed', 1], sequelize: ['completed', 1] },
   });
 });
 

@@ -80,3 +80,17 @@ describe('a tx takes the calls of a pg client', () => {
     expect(await box.result(transaction(box.instance(), likeOrms))).toEqual(rows.map((row) => [row, 1, 'SELECT']));
   });
 });
+
+test('a transaction that does not hold back the other queries of PGlite, as on its socket server, commits its writes', async () => {
+  await using box = sandbox({ sql: db });
+  const queue = (box.instance() as Coordinator<PgClient>).queue<string>('queue');
+  const tx = { query: (text: string, values?: unknown[]) => db.query(text, values) } as unknown as PgClient;
+  for (const end of ['rollback', 'commit']) {
+    await db.exec('begin');
+    await queue.add(end, { tx });
+    await db.exec('savepoint later');
+    await queue.add('undone', { tx });
+    await db.exec(`rollback to later; ${end}`);
+  }
+  expect((await queue.list('waiting')).jobs.map(({ data }) => data)).toEqual(['commit']);
+});

@@ -38,7 +38,7 @@ export class SandboxSql {
   readonly #holdMs: number;
 
   constructor(db: Database, env: EngineEnv, backend: MemoryBackend, timeline: Timeline, ioMaxMs: number) {
-    this.#log = new CommitLog(env, db);
+    this.#log = new CommitLog(env, db, () => timeline.hold(this.#holdMs));
     this.stores = new JoinedStores(backend, this.#log);
     this.#timeline = timeline;
     this.#holdMs = Math.max(ioMaxMs, HOLD_MIN_MS);
