@@ -5,8 +5,8 @@ import { has } from '../../sql/pool.ts';
 import { endsWithTransaction } from '../../sql/transaction-scope.ts';
 import { isPool, type PostgresClient, type Query, queryOf } from '../client.ts';
 import { notInTransaction } from '../errors.ts';
-import { checkedSender, statusOf } from './checked-sender.ts';
 import { TRANSACTION_START } from '../expressions.ts';
+import { checkedSender, statusOf } from './checked-sender.ts';
 import { isPglite } from './pglite.ts';
 
 /** Returns the query function for a transaction of the application. */
