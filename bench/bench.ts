@@ -1,13 +1,13 @@
 /** Entry point of `npm run bench`. Most benchmarks compare Quorate with a peer measured in the same run. */
 
 import { parseArgs } from 'node:util';
-import { checkoutAt } from './checkout.ts';
+import { compareWith } from './checkout.ts';
 
 const print = (text: string): void => {
   process.stdout.write(`${text}\n`);
 };
 
-const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--against DIR] [--keys N]
+const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--against DIR] [--record] [--keys N]
 
   actors             durable actors compared with PostgreSQL transactions, workerd and Effect Cluster
   backends           workflows, queues, streams and actors on every backend, compared with Restate and other peers
@@ -34,21 +34,23 @@ const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--again
   --short      run a smaller, quicker version
   --runs N     measurements per implementation (default: 5, or 9 for patterns and in-process)
   --only a,b   run only these groups (patterns and in-process; for store: writes, reads, restart, growth;
-               for queue: redis, postgres, sqlite, cluster, drain, add, latency, keys, shards, context,
-                 and on request backlog, long-transaction;
+               for queue: redis, postgres, sqlite, cluster, drain, drain-delete, add, latency, keys, shards,
+                 context, stats, and on request put, backlog, long-transaction;
                for streams: append, replay, scale, postgres, redis;
                for backends: runs, alone, after-pause, signal, late-signal, jobs, job-latency, events, event-batches,
                  event-latency, actors, small, large, loopback, 1ms, 10ms, postgres, redis, sqlite, cluster, mariadb,
                  restate, dbos, bee-queue, graphile-worker, redis-streams;
-               for cost: postgres, redis, and the rows of bench/cost/rows.ts, such as add, drain, run, lock;
+               for cost: postgres, redis, quorate, peers, and the rows of bench/cost/rows.ts, such as add, drain, run, lock;
                for import: postgres, redis, mysql, others;
                for core: writes;
                for services: proxy, fetch, dns, health;
                for workflows: throughput, alone, signal, output, chunks, children, sleeping;
                for actors: calls, peers, pauses, memory;
                for kv: bank, hot, ycsb, latency, and on request load, disk;
-               for engines: overhead, locks, limits, outbox, jobs)
-  --against DIR  also measure Quorate in another checkout, as "baseline" (cost)
+               for engines: redis, postgres, overhead, locks, limits, outbox, jobs)
+  --against DIR  also measure Quorate in another checkout, as "baseline" (backends, cost, queue, and locks and
+                 limits of engines); for a cluster, it must be built
+  --record     rewrite the counts that the test of the budgets compares with (cost)
   --keys N     number of keys (store; default: 1,000,000)`;
 
 interface Options {
@@ -57,7 +59,7 @@ interface Options {
   /** The value of `--runs`, or undefined for the benchmark's default. */
   readonly runs: number | undefined;
   readonly only: readonly string[];
-  readonly against: string | undefined;
+  readonly record: boolean;
   readonly keys: number | undefined;
 }
 
@@ -72,14 +74,23 @@ function readOptions(): Options | undefined {
         runs: { type: 'string' },
         only: { type: 'string' },
         against: { type: 'string' },
+        record: { type: 'boolean', default: false },
         keys: { type: 'string' },
       },
     });
     const [name = 'core', ...more] = positionals;
     if (more.length > 0) throw new Error(`expected one benchmark name, got ${positionals.join(', ')}`);
     const [runs, keys] = [countIn('--runs', values.runs), countIn('--keys', values.keys)];
-    const against = values.against === undefined ? undefined : checkoutAt(values.against);
-    if (!values.help) return { name, short: values.short, runs, against, keys, only: values.only?.split(',') ?? [] };
+    if (values.against !== undefined) compareWith(values.against);
+    if (!values.help)
+      return {
+        name,
+        short: values.short,
+        runs,
+        record: values.record,
+        keys,
+        only: values.only?.split(',') ?? [],
+      };
     print(HELP);
   } catch (error) {
     print(`bench: ${(error as Error).message}\n\n${HELP}`);
@@ -96,7 +107,7 @@ function countIn(option: string, text: string | undefined): number | undefined {
 }
 
 /** Runs the named benchmark and returns the exit status. Only its own modules and peers are loaded. */
-async function bench({ name, short, runs: asked, only, against, keys }: Options): Promise<number> {
+async function bench({ name, short, runs: asked, only, record, keys }: Options): Promise<number> {
   const runs = asked ?? (short ? 1 : 5);
   switch (name) {
     case 'actors':
@@ -117,7 +128,8 @@ async function bench({ name, short, runs: asked, only, against, keys }: Options)
       return (await import('./core/main.ts')).benchCore({ runs, only, ...size }, print);
     }
     case 'cost':
-      return (await import('./cost/main.ts')).benchCost({ short, only, against }, print);
+      if (record) return (await import('./cost/budgets.ts')).recordBudgets(print);
+      return (await import('./cost/main.ts')).benchCost({ short, only }, print);
     case 'dashboard':
       return (await import('./dashboard/main.ts')).benchDashboard(
         { runs, size: short ? 10_000 : 1_000_000, minutes: short ? 120 : 2880 },
@@ -134,7 +146,9 @@ async function bench({ name, short, runs: asked, only, against, keys }: Options)
           runs,
           only,
           hasJobs: !short,
-          ...(short ? { forMs: 200, messages: 50, backlog: 300 } : { forMs: 1000, messages: 1000, backlog: 5000 }),
+          ...(short
+            ? { forMs: 200, warmUpCalls: 50, messages: 50, backlog: 300 }
+            : { forMs: 1000, warmUpCalls: 2000, messages: 1000, backlog: 5000 }),
         },
         print,
       );

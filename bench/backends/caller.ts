@@ -2,12 +2,12 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { median } from '../core/report.ts';
-import { perSecond } from '../engines/measure.ts';
+import { perSecond, warmUp } from '../engines/measure.ts';
 import { Remote, serve } from '../rpc.ts';
 import { nowMs } from '../workflows/output.ts';
 import { type Library, openSystem } from './libraries.ts';
 import { ACTOR_KEYS, BATCH, CALLERS, LONG_RUN_STEPS, PAUSE_MS, type RowName } from './rows.ts';
-import { IN_FLIGHT, type Setup, SIGNALS, type System } from './system.ts';
+import { type Feature, IN_FLIGHT, type Setup, SIGNALS, type System } from './system.ts';
 import type { WorkerFunctions } from './worker.ts';
 
 /** The time that a worker gets to become idle before the next signal, job or event. */
@@ -20,6 +20,7 @@ const worker = new Remote<WorkerFunctions>(new URL('./worker.ts', import.meta.ur
 let system: Required<System>;
 /** The jobs, events and signals that the worker must have handled. */
 let expected = 0;
+let actorCalls = 0;
 let gapMs = GAP_MS;
 
 /** Calls `measure` back to back, and returns the median. */
@@ -69,10 +70,16 @@ async function runLatency(payload: string): Promise<number> {
   return nowMs() - startedAtMs;
 }
 
+const callsPerSecond = async (forMs: number, call: () => Promise<unknown>): Promise<number> =>
+  (await perSecond(IN_FLIGHT, { forMs, warmUpCalls: 0 }, call))[0];
+
+/** Each call stores another value, so that none can skip its write. */
+const callActor = (payload: string) => system.call(`k${actorCalls++ % ACTOR_KEYS}`, `${actorCalls}${payload}`);
+
 const eventOf = (index: number, body: string) => ({ key: `k${index % 1024}`, body });
 
 const WORKLOADS: Record<RowName, (forMs: number, payload: string) => Promise<number>> = {
-  runs: async (forMs, payload) => (await perSecond(IN_FLIGHT, forMs, () => system.run(randomUUID(), payload)))[0],
+  runs: (forMs, payload) => callsPerSecond(forMs, () => system.run(randomUUID(), payload)),
   alone: (forMs, payload) => medianDuring(forMs / 2, () => runLatency(payload)),
   'after-pause': (forMs, payload) => medianDuring(forMs, () => sleep(PAUSE_MS).then(() => runLatency(payload))),
   signal: (forMs, payload) => medianDuring(forMs / 2, () => signalLatency(0, payload)),
@@ -87,13 +94,17 @@ const WORKLOADS: Record<RowName, (forMs: number, payload: string) => Promise<num
   },
   'event-latency': (forMs, payload) =>
     medianDuring(forMs / 3, () => latency(() => system.append([eventOf(expected, payload)]))),
-  async actors(forMs, payload) {
-    let calls = 0;
-    // Each call stores another value, so that none can skip its write.
-    const call = () => system.call(`k${calls++ % ACTOR_KEYS}`, `${calls}${payload}`);
-    return (await perSecond(IN_FLIGHT, forMs / 2, call))[0];
-  },
+  actors: (forMs, payload) => callsPerSecond(forMs / 2, () => callActor(payload)),
 };
+
+const CALLS: Record<Feature, (payload: string) => Promise<unknown>> = {
+  workflows: (payload) => system.run(randomUUID(), payload),
+  jobs: (payload) => system.add(payload).then(() => expected++),
+  events: (payload) => system.append([eventOf(expected++, payload)]),
+  actors: callActor,
+};
+
+const payloadOf = (sizeBytes: number): string => randomBytes(sizeBytes).toString('base64url').slice(0, sizeBytes);
 
 const functions = {
   async open(library: Library, setup: Setup): Promise<void> {
@@ -101,8 +112,13 @@ const functions = {
     await worker.ask('open', library, setup);
     system = (await openSystem(library, { ...setup, onHandled: undefined })) as Required<System>;
   },
+  async warmUp(feature: Feature, calls: number, sizeBytes: number): Promise<void> {
+    const payload = payloadOf(sizeBytes);
+    await warmUp(IN_FLIGHT, calls, () => CALLS[feature](payload));
+    await worker.ask('handled', expected);
+  },
   async measure(row: RowName, forMs: number, sizeBytes: number): Promise<number> {
-    const payload = randomBytes(sizeBytes).toString('base64url').slice(0, sizeBytes);
+    const payload = payloadOf(sizeBytes);
     // The worker has been idle during the turns of the other contenders. On MySQL its next poll may be a second away.
     if (row !== 'late-signal') await WORKLOADS[row](WAKE_MS, payload);
     return WORKLOADS[row](forMs, payload);

@@ -24,8 +24,10 @@ export interface Contender {
   readonly features: readonly Feature[];
   /** Set if no proxy can be put before its server: SQLite has none, and a node tells its clients its own address. */
   readonly isDirectOnly?: boolean;
+  /** Set if it is Quorate in another checkout. */
+  readonly checkout?: string;
   /** Returns undefined if the server is not installed. */
-  start(print: (text: string) => void): Promise<Site | undefined>;
+  start(print: (text: string) => void, checkout?: string): Promise<Site | undefined>;
 }
 
 const RESTATE = ['@restatedev/restate-server@1.8.1', '@restatedev/restate-sdk@1.17.2'];
@@ -42,8 +44,8 @@ async function onSqlite(): Promise<Site> {
   return { url: `sqlite:${join(directory, 'bench.db')}`, stop: async () => removeDirectory(directory) };
 }
 
-async function onOneNode(): Promise<Site> {
-  const cluster = await QuorateCluster.start(undefined, 1);
+async function onOneNode(checkout: string | undefined): Promise<Site> {
+  const cluster = await QuorateCluster.start(undefined, 1, checkout);
   return { url: `quorate://127.0.0.1:${cluster.native[0]!.port}`, stop: () => cluster.stop() };
 }
 
@@ -108,7 +110,7 @@ export const BACKENDS: readonly Contender[] = [
   backend('postgres', 'PostgreSQL', onPostgres),
   backend('redis', 'Redis', onRedis),
   { ...backend('sqlite', 'SQLite', onSqlite), isDirectOnly: true },
-  { ...backend('cluster', 'One node', onOneNode), isDirectOnly: true },
+  { ...backend('cluster', 'One node', (_, checkout) => onOneNode(checkout)), isDirectOnly: true },
   backend('mariadb', 'MariaDB', onMariadb),
 ];
 

@@ -1,4 +1,5 @@
 /** Compares workflows, queues, streams and actors on every backend with the strongest peers, across two processes. */
+import { BASELINE, baselines } from '../checkout.ts';
 import { againstBestOf, type Figure, table } from '../core/report.ts';
 import { measureAlternating } from '../engines/measure.ts';
 import { Remote } from '../rpc.ts';
@@ -33,6 +34,7 @@ const DELAYS = [
   { id: '1ms', ms: 1 },
   { id: '10ms', ms: 10 },
 ] as const;
+const WARM_UP_CALLS: Record<Feature, number> = { workflows: 1000, jobs: 5000, events: 5000, actors: 4000 };
 const ROW_NAMES = (Object.keys(ROWS) as RowName[]).map((id) => ({ id }));
 
 async function enter(
@@ -42,16 +44,16 @@ async function enter(
   print: Print,
 ): Promise<Entrant[]> {
   const entrants: Entrant[] = [];
-  for (const { name, library, features, isDirectOnly, start } of contenders) {
+  for (const { name, library, features, isDirectOnly, checkout, start } of contenders) {
     if (!features.includes(feature) || (isDirectOnly && delayMs > 0)) continue;
-    const site = await start(print);
+    const site = await start(print, checkout);
     if (site === undefined) {
       print(`Skipping ${name}: it is not installed`);
       continue;
     }
     const caller = new Remote<CallerFunctions>(new URL('./caller.ts', import.meta.url));
     const url = await delayedUrl(site.url, delayMs);
-    await caller.ask('open', library, { url, delayMs, directUrl: site.url, features: [feature] });
+    await caller.ask('open', library, { url, delayMs, directUrl: site.url, features: [feature], checkout });
     entrants.push({ name, site, caller });
   }
   return entrants;
@@ -74,6 +76,10 @@ export async function benchBackends({ runs, short, only }: BackendBenchOptions, 
     all.some(({ id }) => only.includes(id)) ? all.filter(({ id }) => only.includes(id)) : all;
   const rows = chosen(ROW_NAMES).map(({ id }) => ({ id, ...ROWS[id] }));
   const forMs = short ? 300 : 1500;
+  const backends = chosen(BACKENDS).flatMap((backend) => [
+    backend,
+    ...baselines((checkout) => ({ ...backend, name: `${backend.name}, ${BASELINE}`, checkout })),
+  ]);
   const isPeer = (name: string): boolean => PEERS.some((peer) => peer.name === name);
   const figures: Figure[] = [];
   print(`Node.js ${process.versions.node}`);
@@ -84,9 +90,9 @@ export async function benchBackends({ runs, short, only }: BackendBenchOptions, 
     );
     const sizes = delayMs === 0 ? chosen(SIZES) : [SIZES[0]];
     for (const [feature, own] of groups) {
-      const entrants = await enter([...chosen(PEERS), ...chosen(BACKENDS)], feature, delayMs, print);
-      // Warm up the JIT compilers.
-      for (const { caller } of entrants) await caller.ask('measure', own[0]!.id, forMs, SIZES[0].bytes);
+      const entrants = await enter([...chosen(PEERS), ...backends], feature, delayMs, print);
+      const warmUpCalls = WARM_UP_CALLS[feature] / (short ? 20 : 1);
+      for (const { caller } of entrants) await caller.ask('warmUp', feature, warmUpCalls, SIZES[0].bytes);
       for (const size of sizes) {
         for (const { id, label, unit, better, isSmallOnly, targets = {} } of own) {
           if (isSmallOnly && size.id === 'large') continue;

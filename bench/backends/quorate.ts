@@ -1,19 +1,19 @@
-import { defineActor, startActors } from 'quorate/actors';
-import { openBackend } from 'quorate/engines';
+import { importFrom } from '../checkout.ts';
 import { IN_FLIGHT, type Opening, SIGNALS, STEPS, type System } from './system.ts';
 
-const store = defineActor('store', {
-  state: () => ({ count: 0, payload: '' }),
-  calls: {
-    put(self, payload: string) {
-      self.state.payload = payload;
-      return ++self.state.count;
-    },
-  },
-});
-
 /** Every backend runs the same code, with the default settings of its URL. */
-export async function open({ url, features, onHandled }: Opening): Promise<System> {
+export async function open({ url, features, checkout, onHandled }: Opening): Promise<System> {
+  const { defineActor, startActors } = await importFrom(checkout, 'quorate/actors');
+  const { openBackend } = await importFrom(checkout, 'quorate/engines');
+  const store = defineActor('store', {
+    state: () => ({ count: 0, payload: '' }),
+    calls: {
+      put(self, payload: string) {
+        self.state.payload = payload;
+        return ++self.state.count;
+      },
+    },
+  });
   const shared = await openBackend(url);
   const stepper = shared.workflow('steps', async (wf, _: string) => {
     for (let n = 0; n < STEPS; n++) await wf.step(`step ${n}`, () => n);

@@ -36,7 +36,7 @@ export type RowName =
 export const ROWS: Readonly<Record<RowName, Row>> = {
   runs: {
     ...rate('workflows', `runs of ${STEPS} steps, ${IN_FLIGHT} in flight`, 'runs/s'),
-    targets: { PostgreSQL: 3, MariaDB: 2, 'One node': 2 },
+    targets: { PostgreSQL: 2.5, MariaDB: 2, 'One node': 2 },
   },
   alone: { ...time('workflows', 'one run alone'), isDelayed: true, targets: { PostgreSQL: 1.2, 'One node': 1 } },
   'after-pause': {

@@ -31,6 +31,8 @@ export interface Setup {
   /** The same server without the proxy. */
   readonly directUrl: string;
   readonly features: readonly Feature[];
+  /** Set to open Quorate in another checkout. */
+  readonly checkout?: string | undefined;
 }
 
 export interface Opening extends Setup {

@@ -32,13 +32,18 @@ export class QuorateCluster implements Cluster {
     this.#processes = processes;
   }
 
-  /** Starts the cluster. With `certificates`, every connection uses mutual TLS. */
-  static async start(certificates?: Certificates, size = 3): Promise<QuorateCluster> {
+  /**
+   * Starts the cluster. With `certificates`, every connection uses mutual TLS.
+   *
+   * @param checkout Another checkout, whose build runs instead of this one's.
+   */
+  static async start(certificates?: Certificates, size = 3, checkout?: string): Promise<QuorateCluster> {
     const directory = temporaryDirectory('quorate-bench-');
     const ports = await freePorts(3 * size);
     const members = [...Array(size).keys()];
     const at = (index: number): Address => ({ host: '127.0.0.1', port: ports[index]! });
     const initialCluster = Object.fromEntries(members.map((i) => [`n${i}`, `127.0.0.1:${ports[i]}`]));
+    const script = checkout === undefined ? quorateScript : join(checkout, 'tools/test/bundled-command.js');
     const processes = members.map((i) => {
       const config = join(directory, `n${i}.json`);
       const settings = {
@@ -53,7 +58,7 @@ export class QuorateCluster implements Cluster {
         tls: certificates?.nodes[i],
       };
       writeFileSync(config, JSON.stringify(settings));
-      return new Process(process.execPath, [quorateScript, 'serve', '--config', config]);
+      return new Process(process.execPath, [script, 'serve', '--config', config]);
     });
     const cluster = new QuorateCluster(
       directory,

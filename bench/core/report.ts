@@ -1,3 +1,5 @@
+import { BASELINE } from '../checkout.ts';
+
 /** One metric, measured several times for each contender. */
 export interface Figure {
   readonly label: string;
@@ -51,4 +53,5 @@ export function againstBestOf(figure: Figure, isPeer: (name: string) => boolean)
   return { ...figure, samples: new Map([...peers, ...figure.samples]) };
 }
 
-export const againstBestPeer = (figure: Figure): Figure => againstBestOf(figure, (name) => name !== 'Quorate');
+export const againstBestPeer = (figure: Figure): Figure =>
+  againstBestOf(figure, (name) => name !== 'Quorate' && name !== BASELINE);

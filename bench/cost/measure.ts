@@ -1,9 +1,9 @@
-/** Counts one row in fresh processes. */
+/** Counts one row. */
 import type { Site } from '../queue/site.ts';
 import { Remote } from '../rpc.ts';
 import type { Counts, Pass } from './counter.ts';
-import type { ProcessFunctions, Subject } from './process.ts';
-import { ROWS } from './rows.ts';
+import type { ProcessFunctions } from './process.ts';
+import { ROWS, type Subject } from './rows.ts';
 
 export type Role = 'caller' | 'worker';
 
@@ -18,46 +18,70 @@ export interface Effort {
 
 type Process = Remote<ProcessFunctions>;
 
-/** V8 then optimises a function after a number of calls, however busy the machine is. Optimised code allocates less. */
-const STEADY_V8 = ['--no-concurrent-recompilation', '--no-concurrent-osr'];
+/** Optimised code allocates less. With these flags V8 optimises after a number of calls, however busy the machine is. */
+export const OPTIMISED: readonly string[] = ['--no-concurrent-recompilation', '--no-concurrent-osr'];
+/** Interpreted code allocates the same from its first calls on, whatever the process has run before. */
+export const INTERPRETED: readonly string[] = ['--no-turbofan', '--no-maglev', '--no-sparkplug', '--no-flush-bytecode'];
 
-export async function measureCost(site: Site, subject: Subject, effort: Effort): Promise<Cost> {
-  const { count, callers = 1, perCall = 1, worker: mode } = ROWS[subject.row];
+/** A caller and a worker process. Each starts when it is first needed. */
+export class Processes implements AsyncDisposable {
+  readonly #flags: readonly string[];
+  readonly #started = new Map<Role, Process>();
+
+  constructor(flags: readonly string[]) {
+    this.#flags = flags;
+  }
+
+  get(role: Role): Process {
+    return this.#started.getOrInsertComputed(
+      role,
+      () => new Remote(new URL('./process.ts', import.meta.url), this.#flags),
+    );
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all(this.#started.values().map((each) => each.stop()));
+  }
+}
+
+export async function measureCost(site: Site, processes: Processes, subject: Subject, effort: Effort): Promise<Cost> {
+  const { count, perCall = 1, worker: mode, isAwaited } = ROWS[subject.row];
   await site.empty();
-  const open = async (): Promise<Process> => {
-    const remote: Process = new Remote(new URL('./process.ts', import.meta.url), STEADY_V8);
-    await remote.ask('open', subject, site.address);
-    return remote;
-  };
-  const caller = await open();
-  const worker = mode && (await open());
-  const counted = new Map<Role, Process>();
-  if (mode !== 'backlog') counted.set('caller', caller);
-  if (worker) counted.set('worker', worker);
+  const caller = processes.get('caller');
+  const hasWorker = await caller.ask('open', subject, site.address);
+  const worker = hasWorker ? processes.get('worker') : undefined;
+  await worker?.ask('open', subject, site.address);
+  const counted: Role[] = mode === 'backlog' ? [] : ['caller'];
+  if (hasWorker) counted.push('worker');
   const cost: Cost = {};
   let total = 0;
 
   const run = async (size: number, pass?: Pass): Promise<void> => {
     const calls = Math.ceil((size * count) / perCall);
     total += calls * perCall;
-    if (mode === 'backlog') await caller.ask('call', calls, callers).then(() => site.analyze());
-    if (pass) for (const remote of counted.values()) await remote.ask('startCounting', pass);
-    if (mode === 'backlog') await worker!.ask('startWorking');
-    else await caller.ask('call', calls, callers);
-    await worker?.ask('handled', total);
-    if (mode === 'backlog') await worker!.ask('stopWorking');
+    if (mode === 'backlog') {
+      await caller.ask('call', calls);
+      await site.analyze();
+    }
+    if (pass !== undefined) for (const role of counted) await processes.get(role).ask('startCounting', pass);
+    if (mode !== 'backlog') await caller.ask('call', calls);
+    if (mode !== 'live') await worker?.ask('startWorking');
+    if (!isAwaited) await worker?.ask('handled', total);
+    if (mode !== 'live') await worker?.ask('stopWorking');
+    if (mode === 'after') await caller.ask('collect');
     if (pass === undefined) return;
-    for (const [role, remote] of counted) {
-      const counts = Object.entries(await remote.ask('stopCounting'));
-      const each = Object.fromEntries(counts.map(([name, sum]) => [name, sum / (calls * perCall)]));
+    for (const role of counted) {
+      const sums = Object.entries(await processes.get(role).ask('stopCounting'));
+      const each = Object.fromEntries(sums.map(([name, sum]) => [name, sum / (calls * perCall)]));
       cost[role] = { ...cost[role]!, ...each };
     }
   };
 
-  if (mode === 'live') await worker!.ask('startWorking');
+  if (mode === 'live') await worker?.ask('startWorking');
   await run(effort.warmUp);
   await run(effort.pass, 'allocation');
-  await run(effort.pass / 2, 'promises');
-  await Promise.all([caller.stop(), worker?.stop()]);
+  await run(effort.pass, 'promises');
+  await worker?.ask('close');
+  await caller.ask('close');
   return cost;
 }

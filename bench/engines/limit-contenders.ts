@@ -2,9 +2,8 @@
 import Bottleneck from 'bottleneck';
 import { Redis } from 'ioredis';
 import pg from 'pg';
-import { postgres } from 'quorate/engines/postgres';
-import { redis } from 'quorate/engines/redis';
 import { RateLimiterPostgres, RateLimiterRedis } from 'rate-limiter-flexible';
+import { BASELINE, baselines, importFrom } from '../checkout.ts';
 
 /** The rate limiter of one application instance, with its own client. */
 export interface Limiter {
@@ -19,6 +18,16 @@ export interface LimitContender {
 
 const PER_SECOND = 1_000_000;
 const CONNECTIONS = 2;
+
+const onRedis = (name: string, port: number, checkout?: string): LimitContender => ({
+  name,
+  async join() {
+    const { redis } = await importFrom(checkout, 'quorate/engines/redis');
+    const client = new Redis(port);
+    const limit = redis(client).limit('bench', { perSecond: PER_SECOND });
+    return { acquire: () => limit.acquire(), close: () => client.quit() };
+  },
+});
 
 export const redisLimits = (port: number): readonly LimitContender[] => [
   {
@@ -39,19 +48,14 @@ export const redisLimits = (port: number): readonly LimitContender[] => [
       return { acquire: () => limiter.schedule(async () => {}), close: () => connection.disconnect() };
     },
   },
-  {
-    name: 'Quorate',
-    async join() {
-      const client = new Redis(port);
-      const limit = redis(client).limit('bench', { perSecond: PER_SECOND });
-      return { acquire: () => limit.acquire(), close: () => client.quit() };
-    },
-  },
+  onRedis('Quorate', port),
+  ...baselines((checkout) => onRedis(BASELINE, port, checkout)),
 ];
 
-const onPostgres = (name: string, prepares: boolean): LimitContender => ({
+const onPostgres = (name: string, prepares: boolean, checkout?: string): LimitContender => ({
   name,
   async join() {
+    const { postgres } = await importFrom(checkout, 'quorate/engines/postgres');
     const pool = new pg.Pool({ max: CONNECTIONS });
     const shared = postgres(pool, prepares ? {} : { prepares });
     await shared.prepare();
@@ -76,5 +80,6 @@ export const POSTGRES_LIMITS: readonly LimitContender[] = [
     },
   },
   onPostgres('Quorate', true),
+  ...baselines((checkout) => onPostgres(BASELINE, true, checkout)),
   onPostgres('Quorate without prepared statements', false),
 ];

@@ -2,9 +2,8 @@
 import { Redis } from 'ioredis';
 import pg from 'pg';
 import type { Coordinator } from 'quorate/engines';
-import { postgres } from 'quorate/engines/postgres';
-import { redis } from 'quorate/engines/redis';
 import Redlock from 'redlock';
+import { BASELINE, baselines, importFrom } from '../checkout.ts';
 
 /** The lock client of one application instance, with its own connections. */
 export interface Locker {
@@ -23,9 +22,10 @@ const TTL_MS = 10_000;
 const CONNECTIONS = 2;
 
 /** With `subscribes`, an extra connection receives a notification when a lock is released. */
-const onRedis = (name: string, port: number, subscribes: boolean): LockContender => ({
+const onRedis = (name: string, port: number, subscribes: boolean, checkout?: string): LockContender => ({
   name,
   async join() {
+    const { redis } = await importFrom(checkout, 'quorate/engines/redis');
     const client = new Redis(port);
     const subscriber = subscribes ? client.duplicate() : undefined;
     const shared = redis(client, subscriber && { subscriber });
@@ -36,9 +36,14 @@ const onRedis = (name: string, port: number, subscribes: boolean): LockContender
   },
 });
 
-const onPostgres = (name: string, { prepares = true, subscribes = false, syncs = true } = {}): LockContender => ({
+const onPostgres = (
+  name: string,
+  { prepares = true, subscribes = false, syncs = true } = {},
+  checkout?: string,
+): LockContender => ({
   name,
   async join() {
+    const { postgres } = await importFrom(checkout, 'quorate/engines/postgres');
     const pool = new pg.Pool({ max: CONNECTIONS, ...(!syncs && { options: '-c synchronous_commit=off' }) });
     const subscriber = subscribes ? new pg.Client() : undefined;
     await subscriber?.connect();
@@ -73,6 +78,7 @@ export const redisLocks = (port: number): readonly LockContender[] => [
     },
   },
   onRedis('Quorate', port, false),
+  ...baselines((checkout) => onRedis(BASELINE, port, false, checkout)),
   onRedis('Quorate with a subscriber', port, true),
 ];
 
@@ -96,6 +102,7 @@ export const POSTGRES_LOCKS: readonly LockContender[] = [
     },
   },
   onPostgres('Quorate'),
+  ...baselines((checkout) => onPostgres(BASELINE, {}, checkout)),
   onPostgres('Quorate without prepared statements', { prepares: false }),
   onPostgres('Quorate with a subscriber', { subscribes: true }),
   // The closest match for advisory locks, which do not survive a server crash.

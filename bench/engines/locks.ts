@@ -1,6 +1,6 @@
 import { pause } from '../core/processes.ts';
 import type { LockContender, Locker } from './lock-contenders.ts';
-import { INSTANCES, type Measure, perSecond } from './measure.ts';
+import { INSTANCES, type Measure, perSecond, type Timing } from './measure.ts';
 import { requestsSent } from './requests.ts';
 
 /** How long each instance holds the contended lock. */
@@ -15,13 +15,13 @@ export const lockMeasures = (engine: string): readonly Measure[] => [
 ];
 
 /** Returns values in the order of `lockMeasures`. */
-export async function measureLocks(contender: LockContender, forMs: number): Promise<readonly number[]> {
-  return [...(await alone(contender, forMs)), ...(await contended(contender, 2 * forMs))];
+export async function measureLocks(contender: LockContender, timing: Timing): Promise<readonly number[]> {
+  return [...(await alone(contender, timing)), ...(await contended(contender, 2 * timing.forMs))];
 }
 
-async function alone(contender: LockContender, forMs: number): Promise<readonly number[]> {
+async function alone(contender: LockContender, timing: Timing): Promise<readonly number[]> {
   const locker = await contender.join();
-  const figures = await perSecond(1, forMs, async () => (await locker.acquire('alone'))());
+  const figures = await perSecond(1, timing, async () => (await locker.acquire('alone'))());
   await locker.close();
   return figures;
 }

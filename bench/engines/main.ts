@@ -10,23 +10,23 @@ import { POSTGRES_LIMITS, redisLimits } from './limit-contenders.ts';
 import { limitMeasures, measureLimits } from './limits.ts';
 import { POSTGRES_LOCKS, redisLocks } from './lock-contenders.ts';
 import { lockMeasures, measureLocks } from './locks.ts';
-import { measureAlternating } from './measure.ts';
+import { measureAlternating, type Timing } from './measure.ts';
 import { measureOutbox, type OutboxSize, outboxMeasures } from './outbox.ts';
 import { CONTENDERS } from './outbox-contenders.ts';
 import { overheadOnPostgres, overheadOnRedis } from './overhead.ts';
 import { type Server, startPostgres, startRedis } from './servers.ts';
 
-export interface EnginesBenchOptions extends OutboxSize {
+export interface EnginesBenchOptions extends OutboxSize, Timing {
   readonly runs: number;
-  /** The duration of each lock and rate limit measurement, in milliseconds. */
-  readonly forMs: number;
   /** Whether to measure cron jobs, which takes a minute per contender. */
   readonly hasJobs: boolean;
-  /** The groups to run. Empty means all. */
+  /** Groups and servers. If none of a kind is named, all of that kind run. */
   readonly only: readonly string[];
 }
 
 type Print = (text: string) => void;
+
+const SERVERS = { redis: onRedis, postgres: onPostgres };
 
 /** Runs the selected groups one after the other. */
 async function measureGroups(
@@ -35,12 +35,15 @@ async function measureGroups(
 ): Promise<readonly Figure[]> {
   const figures: Figure[] = [];
   for (const [name, measure] of Object.entries(groups))
-    if (only.length === 0 || only.includes(name)) figures.push(...(await measure()));
+    if (only.every((each) => each in SERVERS) || only.includes(name)) figures.push(...(await measure()));
   return figures;
 }
 
 export async function benchEngines(options: EnginesBenchOptions, print: Print): Promise<number> {
-  const figures = [...(await onRedis(options, print)), ...(await onPostgres(options, print))];
+  const isAll = !options.only.some((name) => name in SERVERS);
+  const figures: Figure[] = [];
+  for (const [name, measure] of Object.entries(SERVERS))
+    if (isAll || options.only.includes(name)) figures.push(...(await measure(options, print)));
   if (figures.length === 0) {
     print('bench: no server is available; install redis-server or postgresql');
     return 2;
@@ -49,7 +52,8 @@ export async function benchEngines(options: EnginesBenchOptions, print: Print): 
   return 0;
 }
 
-async function onRedis({ runs, forMs, only }: EnginesBenchOptions, print: Print): Promise<readonly Figure[]> {
+async function onRedis(options: EnginesBenchOptions, print: Print): Promise<readonly Figure[]> {
+  const { runs, only } = options;
   const server = await startRedis();
   if (server === undefined) {
     print('Skipping Redis: neither redis-server nor valkey-server is installed');
@@ -61,11 +65,17 @@ async function onRedis({ runs, forMs, only }: EnginesBenchOptions, print: Print)
   await client.quit();
   print(`Redis ${version}, appendfsync everysec`);
   const figures = await measureGroups(only, {
-    overhead: () => overheadOnRedis(port, { runs, forMs }),
+    overhead: () => overheadOnRedis(port, options),
     locks: () =>
-      measureAlternating(runs, lockMeasures('Redis'), redisLocks(port), (side) => measureLocks(side, forMs), print),
+      measureAlternating(runs, lockMeasures('Redis'), redisLocks(port), (side) => measureLocks(side, options), print),
     limits: () =>
-      measureAlternating(runs, limitMeasures('Redis'), redisLimits(port), (side) => measureLimits(side, forMs), print),
+      measureAlternating(
+        runs,
+        limitMeasures('Redis'),
+        redisLimits(port),
+        (side) => measureLimits(side, options),
+        print,
+      ),
   });
   await server.stop();
   return figures;
@@ -73,7 +83,7 @@ async function onRedis({ runs, forMs, only }: EnginesBenchOptions, print: Print)
 
 /** Measures on the server in PGHOST, or on a temporary server if PGHOST is not set. */
 async function onPostgres(options: EnginesBenchOptions, print: Print): Promise<readonly Figure[]> {
-  const { runs, forMs, only } = options;
+  const { runs, only } = options;
   let server: Server | undefined;
   if (process.env['PGHOST'] === undefined) {
     server = await startPostgres();
@@ -93,15 +103,21 @@ async function onPostgres(options: EnginesBenchOptions, print: Print): Promise<r
   const { version, fsync, commit } = rows[0] as Record<string, string>;
   print(`PostgreSQL ${version}, fsync ${fsync}, synchronous_commit ${commit}`);
   const figures = await measureGroups(only, {
-    overhead: () => overheadOnPostgres({ runs, forMs }),
+    overhead: () => overheadOnPostgres(options),
     locks: () =>
-      measureAlternating(runs, lockMeasures('PostgreSQL'), POSTGRES_LOCKS, (side) => measureLocks(side, forMs), print),
+      measureAlternating(
+        runs,
+        lockMeasures('PostgreSQL'),
+        POSTGRES_LOCKS,
+        (side) => measureLocks(side, options),
+        print,
+      ),
     limits: () =>
       measureAlternating(
         runs,
         limitMeasures('PostgreSQL'),
         POSTGRES_LIMITS,
-        (side) => measureLimits(side, forMs),
+        (side) => measureLimits(side, options),
         print,
       ),
     outbox: () =>

@@ -33,23 +33,37 @@ export async function measureAlternating<C extends { readonly name: string }>(
   });
 }
 
-/** Runs `work` in `callers` concurrent loops. Returns the calls per second and the server requests per call. */
-export async function perSecond(
-  callers: number,
-  forMs: number,
-  work: (caller: number) => Promise<unknown>,
-): Promise<readonly [number, number]> {
-  let done = 0;
-  const until = async (end: number): Promise<void> => {
-    const call = async (caller: number): Promise<void> => {
-      for (; performance.now() < end; done++) await work(caller);
-    };
-    await Promise.all(Array.from({ length: callers }, (_, caller) => call(caller)));
+export interface Timing {
+  /** The duration of a measurement, in milliseconds. */
+  readonly forMs: number;
+  /** The untimed calls before it. V8 optimises after a number of calls, so a fixed time would be less on a slow machine. */
+  readonly warmUpCalls: number;
+}
+
+type Work = (caller: number) => Promise<unknown>;
+
+/** Runs `work` in `callers` concurrent loops while `hasMore` returns true. Returns the number of calls. */
+async function callWhile(callers: number, hasMore: (calls: number) => boolean, work: Work): Promise<number> {
+  let calls = 0;
+  const loop = async (caller: number): Promise<void> => {
+    while (hasMore(calls)) {
+      calls += 1;
+      await work(caller);
+    }
   };
-  // Warm up the JIT compiler.
-  await until(performance.now() + forMs / 4);
-  done = 0;
+  await Promise.all(Array.from({ length: callers }, (_, caller) => loop(caller)));
+  return calls;
+}
+
+/** Calls `work` `count` times in all, in `callers` concurrent loops. */
+export async function warmUp(callers: number, count: number, work: Work): Promise<void> {
+  await callWhile(callers, (calls) => calls < count, work);
+}
+
+/** Runs `work` in `callers` concurrent loops. Returns the calls per second and the server requests per call. */
+export async function perSecond(callers: number, timing: Timing, work: Work): Promise<readonly [number, number]> {
+  await warmUp(callers, timing.warmUpCalls, work);
   const [startedAt, requests] = [performance.now(), requestsSent()];
-  await until(startedAt + forMs);
+  const done = await callWhile(callers, () => performance.now() < startedAt + timing.forMs, work);
   return [(done / (performance.now() - startedAt)) * 1000, (requestsSent() - requests) / done];
 }

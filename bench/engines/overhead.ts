@@ -8,16 +8,15 @@ import type { Coordinator } from 'quorate/engines';
 import { postgres } from 'quorate/engines/postgres';
 import { redis } from 'quorate/engines/redis';
 import { type Figure, median } from '../core/report.ts';
+import { type Timing, warmUp } from './measure.ts';
 import { recordRequests, requestsSent } from './requests.ts';
 
 type Call = () => Promise<unknown>;
 /** Calls that do the same job, by name. The first is the baseline of the ratios. */
 type Contenders = Readonly<Record<string, Call>>;
 
-export interface OverheadSize {
+export interface OverheadSize extends Timing {
   readonly runs: number;
-  /** How long each contender is measured in one run, in milliseconds. */
-  readonly forMs: number;
 }
 
 const BARE = 'the same requests through the bare driver';
@@ -100,8 +99,8 @@ function replaying<Request>(requests: readonly Request[], send: (request: Reques
 }
 
 async function compare(label: string, contenders: Contenders, size: OverheadSize, target?: number): Promise<Figure[]> {
-  // The first run warms up the JIT compiler, whose threads count as CPU time.
-  await measureRun(contenders, 2 * size.forMs);
+  // The threads of the JIT compiler count as CPU time, so it must have finished.
+  for (const call of Object.values(contenders)) await warmUp(1, 3 * size.warmUpCalls, call);
   const runs: Map<string, Cost>[] = [];
   for (let run = 0; run < size.runs; run++) runs.push(await measureRun(contenders, size.forMs));
   const samplesOf = (field: keyof Cost): Map<string, number[]> =>

@@ -5,6 +5,7 @@
  */
 import { pause } from '../core/processes.ts';
 import { type Figure, median, table } from '../core/report.ts';
+import { warmUp } from '../engines/measure.ts';
 import { Hosts } from './hosts.ts';
 
 export interface GroupsBenchOptions {
@@ -18,7 +19,7 @@ const IN_FLIGHT = 1000;
 const ENTRY: Uint8Array = new Uint8Array(256).fill(0x78);
 /** Time for the elections to finish and for idle groups to quiesce. */
 const SETTLE_MS = 2500;
-const WARM_UP_SECONDS = 0.5;
+const WARM_UP_ENTRIES = 20_000;
 const QUIET = { quiesceAfterMs: 500 };
 
 interface Side {
@@ -47,7 +48,7 @@ export async function benchGroups(options: GroupsBenchOptions, print: (text: str
   for (let run = 0; run < options.runs; run++) {
     for (const side of SIDES) {
       await using hosts = await Hosts.start(side.groups, side.options);
-      await load(hosts, WARM_UP_SECONDS);
+      await warmUp(IN_FLIGHT, WARM_UP_ENTRIES, (caller) => hosts.propose(caller % hosts.groupCount, ENTRY));
       await pause(SETTLE_MS);
       const figures = [...(await idle(hosts, options.seconds)), ...(await load(hosts, options.seconds))];
       for (const [i, value] of figures.entries()) samples[i]!.get(side.name)!.push(value);

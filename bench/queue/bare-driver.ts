@@ -7,9 +7,10 @@ import { Redis } from 'ioredis';
 import pg from 'pg';
 import { postgres } from 'quorate/engines/postgres';
 import { redis } from 'quorate/engines/redis';
+import type { Timing } from '../engines/measure.ts';
+import { type Address, postgresConfig } from './address.ts';
 import type { Contender } from './contenders.ts';
-import { type Address, postgresConfig } from './site.ts';
-import { perSecond, type Rig } from './workloads.ts';
+import { addsPerSecond, type Rig } from './workloads.ts';
 
 interface Replay {
   /** Sends the request again, with another job id. */
@@ -54,12 +55,12 @@ async function recordOnPostgres(address: Address): Promise<Replay> {
 }
 
 /** Returns the jobs per second for one caller: through `own`, or with `isBare` through its driver. */
-export const measureOneCaller = ({ site }: Rig, own: Contender, isBare: boolean, forMs: number): Promise<number> =>
+export const measureOneCaller = ({ site }: Rig, own: Contender, isBare: boolean, timing: Timing): Promise<number> =>
   site.withEmptyQueue(own, async (client) => {
-    if (!isBare) return perSecond(1, forMs, (number) => client.add({ data: { number } }));
+    if (!isBare) return addsPerSecond(1, timing, (number) => client.add({ data: { number } }));
     const replay = await (site.kind === 'Redis' ? recordOnRedis : recordOnPostgres)(site.address);
     try {
-      return await perSecond(1, forMs, () => replay.send(randomUUID().replaceAll('-', '').slice(0, 24)));
+      return await addsPerSecond(1, timing, () => replay.send(randomUUID().replaceAll('-', '').slice(0, 24)));
     } finally {
       await replay.close();
     }

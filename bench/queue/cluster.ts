@@ -2,17 +2,16 @@
 import { Redis } from 'ioredis';
 import { QuorateCluster } from '../core/quorate-cluster.ts';
 import type { Figure } from '../core/report.ts';
-import { type Measure, measureAlternating } from '../engines/measure.ts';
+import { type Measure, measureAlternating, type Timing } from '../engines/measure.ts';
 import { CONTENDERS, type Contender, type QueueClient } from './contenders.ts';
 import { Site } from './site.ts';
-import { BULK, CALLERS, measureAdding, measureDrain, measureLatency, type Rig } from './workloads.ts';
+import { addsPerSecond, BULK, CALLERS, measureAdding, measureDrain, measureLatency, type Rig } from './workloads.ts';
 
-export interface ClusterBenchOptions extends Omit<Rig, 'site'> {
+export interface ClusterBenchOptions extends Omit<Rig, 'site'>, Timing {
   readonly runs: number;
-  /** Of these, `drain`, `add` and `latency` are measured. */
+  /** Of these, `drain`, `add`, `put` and `latency` are measured. */
   readonly rows: readonly string[];
   readonly jobs: number;
-  readonly forMs: number;
 }
 
 const ADDING = [
@@ -27,7 +26,7 @@ class ClusterSite {
   address = { port: 0, database: '' };
 
   async withEmptyQueue<T>(contender: Contender, measure: (client: QueueClient) => Promise<T>): Promise<T> {
-    const cluster = await QuorateCluster.start();
+    const cluster = await QuorateCluster.start(undefined, 3, contender.checkout);
     try {
       this.address = { port: cluster.native[await cluster.leader()]!.port, database: '' };
       const client = await contender.open(this.address);
@@ -64,7 +63,18 @@ export async function benchCluster(options: ClusterBenchOptions): Promise<readon
       [{ ...rate(`draining ${jobs.toLocaleString('en-US')} jobs`), target: 1.2 }],
       async (rig, contender) => [await measureDrain(rig, contender, { jobs })],
     );
-  if (rows.includes('add')) await compare(ADDING.map(rate), (rig, contender) => measureAdding(rig, contender, forMs));
+  if (rows.includes('add')) await compare(ADDING.map(rate), (rig, contender) => measureAdding(rig, contender, options));
+  if (rows.includes('put'))
+    for (const contender of contenders.filter(({ server }) => server === 'cluster'))
+      await cluster.withEmptyQueue(contender, async (client) => {
+        const sides = [
+          { name: 'put', write: (number: number) => client.put!(`key-${number}`, JSON.stringify({ number })) },
+          { name: contender.name, write: (number: number) => client.add({ data: { number } }) },
+        ];
+        const measure = { ...rate('adding one at a time, against a put'), target: 0.7 };
+        const each = async ({ write }: (typeof sides)[number]) => [await addsPerSecond(1, options, write)];
+        figures.push(...(await measureAlternating(runs, [measure], sides, each, print)));
+      });
   if (rows.includes('latency'))
     await compare([{ label: 'Cluster: from add to the handler', unit: 'ms', better: 'lower' }], async (rig, each) => [
       await measureLatency(rig, each, 2 * forMs),

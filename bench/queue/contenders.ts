@@ -5,13 +5,10 @@ import { type LogFunctionFactory, Logger, makeWorkerUtils, run } from 'graphile-
 import { Redis } from 'ioredis';
 import pg from 'pg';
 import { PgBoss } from 'pg-boss';
-import { connect } from 'quorate';
 import type { Coordinator, CoordinatorOptions } from 'quorate/engines';
-import { postgres } from 'quorate/engines/postgres';
-import { quorate } from 'quorate/engines/quorate';
-import { redis } from 'quorate/engines/redis';
+import { BASELINE, baselines, importFrom } from '../checkout.ts';
+import { type Address, CONNECTIONS, postgresConfig, type ServerKind } from './address.ts';
 import { openBeeQueue } from './bee-queue.ts';
-import { type Address, CONNECTIONS, postgresConfig, type ServerKind } from './site.ts';
 
 export interface Payload {
   readonly number: number;
@@ -33,12 +30,16 @@ export interface QueueClient {
   hasRunning(): Promise<boolean>;
   /** Reads what a dashboard shows. Only Quorate has it. */
   inspect?(): Promise<unknown>;
+  /** Writes a key of the same cluster. */
+  put?(key: string, value: string): Promise<unknown>;
   close(): Promise<unknown>;
 }
 
 export interface Contender {
   readonly name: string;
   readonly server: ServerKind;
+  /** Set if it is Quorate in another checkout. */
+  readonly checkout?: string;
   open(address: Address): Promise<QueueClient>;
 }
 
@@ -148,10 +149,16 @@ const pgBoss: Contender = {
   },
 };
 
-async function openOnRedis({ port }: Address, shards?: number, stats?: boolean): Promise<QueueClient> {
+interface Variant extends CoordinatorOptions {
+  readonly shards?: number;
+  readonly checkout?: string;
+}
+
+async function openOnRedis({ port }: Address, { shards, checkout, ...options }: Variant = {}): Promise<QueueClient> {
+  const { redis } = await importFrom(checkout, 'quorate/engines/redis');
   const client = new Redis(port, '127.0.0.1');
   const subscriber = client.duplicate();
-  const shared = redis(client, { subscriber, stats });
+  const shared = redis(client, { subscriber, ...options });
   await shared.prepare();
   return quorateClient(shared, () => Promise.all([client.quit(), subscriber.quit()]), shards);
 }
@@ -160,15 +167,37 @@ async function openOnRedis({ port }: Address, shards?: number, stats?: boolean):
 export const SHARDED: Contender = {
   name: 'Quorate, 12 shards',
   server: 'Redis',
-  open: (address) => openOnRedis(address, 12),
+  open: (address) => openOnRedis(address, { shards: 12 }),
 };
 
-async function openOnPostgres(address: Address, options?: CoordinatorOptions): Promise<QueueClient> {
+async function openOnPostgres(address: Address, { checkout, ...options }: Variant = {}): Promise<QueueClient> {
+  const { postgres } = await importFrom(checkout, 'quorate/engines/postgres');
   const pool = openPool(address);
   const shared = postgres(pool, options);
   await shared.prepare();
   return quorateClient(shared, () => pool.end());
 }
+
+async function openOnCluster({ port }: Address, { checkout }: Variant = {}): Promise<QueueClient> {
+  const { connect } = await importFrom(checkout, 'quorate');
+  const { quorate } = await importFrom(checkout, 'quorate/engines/quorate');
+  const client = await connect({ endpoints: `127.0.0.1:${port}` });
+  return { ...quorateClient(quorate(client), () => client.close()), put: (key, value) => client.put(key, value) };
+}
+
+/** Returns Quorate with its defaults, and after it the baseline if there is one. */
+const quorateOn = (
+  server: ServerKind,
+  open: (address: Address, variant?: Variant) => Promise<QueueClient>,
+): Contender[] => [
+  { name: 'Quorate', server, open },
+  ...baselines((checkout) => ({
+    name: BASELINE,
+    server,
+    checkout,
+    open: (address: Address) => open(address, { checkout }),
+  })),
+];
 
 const store = new AsyncLocalStorage<object>();
 
@@ -185,26 +214,19 @@ export const WITH_CONTEXT: Contender = {
 
 /** They are compared only with Quorate's defaults. */
 export const WITHOUT_STATS: readonly Contender[] = [
-  { name: 'stats: false', server: 'Redis', open: (address) => openOnRedis(address, undefined, false) },
+  { name: 'stats: false', server: 'Redis', open: (address) => openOnRedis(address, { stats: false }) },
   { name: 'stats: false', server: 'PostgreSQL', open: (address) => openOnPostgres(address, { stats: false }) },
 ];
 
 export const CONTENDERS: readonly Contender[] = [
   bullmq,
   { name: 'bee-queue', server: 'Redis', open: ({ port }) => openBeeQueue<Payload>(port) },
-  { name: 'Quorate', server: 'Redis', open: (address) => openOnRedis(address) },
+  ...quorateOn('Redis', openOnRedis),
   SHARDED,
   graphileWorker,
   pgBoss,
-  { name: 'Quorate', server: 'PostgreSQL', open: (address) => openOnPostgres(address) },
+  ...quorateOn('PostgreSQL', openOnPostgres),
   WITH_CONTEXT,
   ...WITHOUT_STATS,
-  {
-    name: 'Quorate',
-    server: 'cluster',
-    async open({ port }) {
-      const client = await connect({ endpoints: `127.0.0.1:${port}` });
-      return quorateClient(quorate(client), () => client.close());
-    },
-  },
+  ...quorateOn('cluster', openOnCluster),
 ];

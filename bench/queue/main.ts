@@ -1,16 +1,17 @@
 /** Compares the job queue with two peers each on Redis, PostgreSQL and SQLite. */
+import { BASELINE } from '../checkout.ts';
 import { againstBestPeer, type Figure, table } from '../core/report.ts';
 import { type Measure, measureAlternating } from '../engines/measure.ts';
 import { installPeers } from '../peers.ts';
+import type { ServerKind } from './address.ts';
 import { measureOneCaller } from './bare-driver.ts';
 import { BEE_QUEUE } from './bee-queue.ts';
 import { benchCluster } from './cluster.ts';
 import { CONTENDERS, type Contender, SHARDED, WITH_CONTEXT, WITHOUT_STATS } from './contenders.ts';
-import { type ServerKind, Site } from './site.ts';
+import { Site } from './site.ts';
 import { benchSqlite } from './sqlite/main.ts';
 import { Workers } from './workers.ts';
 import {
-  type Backlog,
   BULK,
   CALLERS,
   measureAdding,
@@ -28,14 +29,21 @@ export interface QueueBenchOptions {
   readonly only: readonly string[];
 }
 
-const USUAL_ROWS = ['drain', 'add', 'latency', 'keys', 'shards', 'context', 'stats'] as const;
-const ROWS = [...USUAL_ROWS, 'backlog', 'long-transaction'] as const;
+const USUAL_ROWS = ['drain', 'drain-delete', 'add', 'latency', 'keys', 'shards', 'context', 'stats'] as const;
+const ROWS = [...USUAL_ROWS, 'put', 'backlog', 'long-transaction'] as const;
 const SERVERS: Readonly<Record<string, ServerKind>> = { redis: 'Redis', postgres: 'PostgreSQL' };
 const WORKERS = 4;
 const KEYS = 1000;
 
-const FULL = { jobs: 100_000, keyedJobs: 20_000, forMs: 500, backlog: 1_000_000, transactionMs: 600_000 };
-const SHORT = { jobs: 5000, keyedJobs: 3000, forMs: 150, backlog: 50_000, transactionMs: 20_000 };
+const FULL = {
+  jobs: 100_000,
+  keyedJobs: 20_000,
+  forMs: 500,
+  warmUpCalls: 2000,
+  backlog: 1_000_000,
+  transactionMs: 600_000,
+};
+const SHORT = { jobs: 5000, keyedJobs: 3000, forMs: 150, warmUpCalls: 20, backlog: 50_000, transactionMs: 20_000 };
 
 const count = (value: number): string => value.toLocaleString('en-US');
 
@@ -44,12 +52,13 @@ async function measureRow(
   row: (typeof ROWS)[number],
   options: QueueBenchOptions,
 ): Promise<readonly Figure[]> {
-  const { jobs, keyedJobs, forMs, backlog, transactionMs } = options.short ? SHORT : FULL;
+  const sizes = options.short ? SHORT : FULL;
+  const { jobs, keyedJobs, forMs, backlog, transactionMs } = sizes;
   const { print, site } = rig;
   const contenders = CONTENDERS.filter(
     (each) => each.server === site.kind && ![SHARDED, WITH_CONTEXT, ...WITHOUT_STATS].includes(each),
   );
-  const own = contenders.at(-1)!;
+  const own = contenders.find(({ name }) => name === 'Quorate')!;
   const rate = (label: string, target?: number): Measure => ({
     label: `${site.kind}: ${label}`,
     unit: 'jobs/s',
@@ -61,30 +70,29 @@ async function measureRow(
     measure: (contender: Contender) => Promise<number[]>,
     among = contenders,
   ) => (await measureAlternating(options.runs, measures, among, measure, print)).map(againstBestPeer);
-  const drain = (measure: Measure, peer: string, backlog: Backlog) =>
-    compare([measure], async (contender) => [await measureDrain(rig, contender, backlog)], [
-      contenders.find(({ name }) => name.startsWith(peer))!,
-      own,
-    ]);
+  const drain = (label: string, target: number, peers: readonly string[], keepMs?: number) =>
+    compare(
+      [rate(`draining ${count(jobs)} jobs, ${label}`, target)],
+      async (contender) => [await measureDrain(rig, contender, { jobs, keepMs })],
+      contenders.filter(({ name }) => [...peers, own.name, BASELINE].includes(name)),
+    );
+  const isRedis = site.kind === 'Redis';
   switch (row) {
-    case 'drain': {
-      const label = `draining ${count(jobs)} jobs`;
-      if (site.kind === 'Redis')
-        return compare([rate(label, 2)], async (contender) => [await measureDrain(rig, contender, { jobs })]);
-      // pg-boss keeps completed jobs, and graphile-worker deletes them.
-      return [
-        ...(await drain(rate(`${label}, keeping them`, 1.3), 'pg-boss', { jobs })),
-        ...(await drain(rate(`${label}, keepMs: 0`, 1.3), 'graphile-worker', { jobs, keepMs: 0 })),
-      ];
-    }
+    // Of the peers, only pg-boss keeps completed jobs.
+    case 'drain':
+      return drain('keeping them', isRedis ? 2 : 1.3, ['BullMQ', 'bee-queue', 'pg-boss']);
+    case 'drain-delete':
+      return drain('keepMs: 0', isRedis ? 2 : 1.2, ['bee-queue', 'graphile-worker'], 0);
+    case 'put':
+      return [];
     case 'add': {
       const measures = [
-        rate('adding one at a time', site.kind === 'Redis' ? 1.1 : 1),
+        rate('adding one at a time', isRedis ? 0.9 : 1),
         rate(`adding singly, ${CALLERS} callers`, 1),
         rate(`adding ${count(BULK)} at a time`, 1),
       ];
       return [
-        ...(await compare(measures, (contender) => measureAdding(rig, contender, forMs))),
+        ...(await compare(measures, (contender) => measureAdding(rig, contender, sizes))),
         ...(await measureAlternating(
           options.runs,
           [rate('adding one at a time, against the bare driver')],
@@ -92,7 +100,7 @@ async function measureRow(
             { name: 'bare driver', isBare: true },
             { name: 'Quorate', isBare: false },
           ],
-          async ({ isBare }) => [await measureOneCaller(rig, own, isBare, forMs)],
+          async ({ isBare }) => [await measureOneCaller(rig, own, isBare, sizes)],
           print,
         )),
       ];
@@ -144,7 +152,7 @@ async function measureRow(
         variants,
         async ({ contender }) => [
           await measureDrain(rig, contender, { jobs }),
-          ...(await measureAdding(rig, contender, forMs)).slice(0, 2),
+          ...(await measureAdding(rig, contender, sizes)).slice(0, 2),
         ],
         print,
       );

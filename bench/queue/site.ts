@@ -2,25 +2,8 @@
 import { Redis } from 'ioredis';
 import pg from 'pg';
 import { type Server, startPostgres, startRedis } from '../engines/servers.ts';
+import { type Address, postgresConfig, type ServerKind } from './address.ts';
 import type { Contender, QueueClient } from './contenders.ts';
-
-export type ServerKind = 'Redis' | 'PostgreSQL' | 'cluster';
-
-/** A server on loopback. `database` is used only on PostgreSQL. */
-export interface Address {
-  readonly port: number;
-  readonly database: string;
-}
-
-export const CONNECTIONS = 10;
-
-export const postgresConfig = ({ port, database }: Address): pg.PoolConfig => ({
-  host: '127.0.0.1',
-  port,
-  database,
-  user: 'postgres',
-  max: CONNECTIONS,
-});
 
 export class Site {
   readonly kind: ServerKind;

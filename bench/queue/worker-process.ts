@@ -1,6 +1,7 @@
 /** One worker process. It counts the jobs that it handles, and answers each command of `workers.ts` with a report. */
+
+import type { Address } from './address.ts';
 import { CONTENDERS, type QueueClient } from './contenders.ts';
-import type { Address } from './site.ts';
 
 export type Command =
   | { readonly kind: 'open'; readonly contender: number; readonly address: Address }

@@ -2,8 +2,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
 import { median } from '../core/report.ts';
+import { perSecond, type Timing } from '../engines/measure.ts';
+import { postgresConfig } from './address.ts';
 import { CONTENDERS, type Contender, type NewJob, type QueueClient } from './contenders.ts';
-import { postgresConfig, type Site } from './site.ts';
+import type { Site } from './site.ts';
 import type { Workers } from './workers.ts';
 
 export interface Rig {
@@ -14,6 +16,8 @@ export interface Rig {
 
 export const BULK = 1000;
 export const CALLERS = 20;
+/** In a warm-up, one call of `addMany` counts as this many calls. */
+const CALLS_PER_BULK = 200;
 const POLL_MS = 20;
 /** The pause between two jobs on an idle queue. */
 const IDLE_MS = 20;
@@ -58,7 +62,7 @@ export interface Backlog {
   /** The number of jobs in front of them, which wait for a delayed job of their key. */
   readonly blocked?: number;
   /** The option of Quorate's workers. */
-  readonly keepMs?: number;
+  readonly keepMs?: number | undefined;
 }
 
 export const measureDrain = (
@@ -76,32 +80,26 @@ export const measureDrain = (
     return drain(rig, contender, client, { jobs, ...rest });
   });
 
-export async function perSecond(
+/** Returns the calls of `add` per second. It receives the number of the job. */
+export async function addsPerSecond(
   callers: number,
-  forMs: number,
-  work: (call: number) => Promise<unknown>,
+  timing: Timing,
+  add: (number: number) => Promise<unknown>,
 ): Promise<number> {
-  let calls = 0;
-  const during = async (ms: number): Promise<number> => {
-    const [startedAt, before] = [performance.now(), calls];
-    const loop = async (): Promise<void> => {
-      while (performance.now() - startedAt < ms) await work(calls++);
-    };
-    await Promise.all(Array.from({ length: callers }, loop));
-    return ((calls - before) / (performance.now() - startedAt)) * 1000;
-  };
-  // Warm up the JIT compiler and the pool.
-  await during(forMs / 3);
-  return during(forMs);
+  let added = 0;
+  return (await perSecond(callers, timing, () => add(added++)))[0];
 }
 
 /** Returns the jobs per second for one caller, for concurrent callers, and in bulk. */
-export const measureAdding = ({ site }: Rig, contender: Contender, forMs: number): Promise<number[]> =>
-  site.withEmptyQueue(contender, async (client) => [
-    await perSecond(1, forMs, (call) => client.add(plain(call))),
-    await perSecond(CALLERS, forMs, (call) => client.add(plain(call))),
-    (await perSecond(1, forMs, () => fill(client, BULK))) * BULK,
-  ]);
+export const measureAdding = ({ site }: Rig, contender: Contender, timing: Timing): Promise<number[]> =>
+  site.withEmptyQueue(contender, async (client) => {
+    const inBulk = { ...timing, warmUpCalls: Math.ceil(timing.warmUpCalls / CALLS_PER_BULK) };
+    return [
+      await addsPerSecond(1, timing, (number) => client.add(plain(number))),
+      await addsPerSecond(CALLERS, timing, (number) => client.add(plain(number))),
+      (await addsPerSecond(1, inBulk, () => fill(client, BULK))) * BULK,
+    ];
+  });
 
 /** Returns the median time from calling `add` to the handler. The worker has its own connections in this process. */
 export const measureLatency = ({ site }: Rig, contender: Contender, forMs: number): Promise<number> =>

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import { killOnExit } from '../cleanup.ts';
 import { median } from '../core/report.ts';
+import type { Timing } from '../engines/measure.ts';
 import { type Endpoint, IMPLEMENTATIONS, type Implementation } from './endpoints.ts';
 
 export const EVENTS_MAX = 20_000_000;
@@ -36,12 +37,13 @@ export class Pair {
   }
 
   /** Returns the events per second until the last is consumed, and how many are missing. */
-  async rate(load: Load, forMs: number): Promise<[number, number]> {
-    // Warm up the JIT compiler.
-    await this.#flow(load, forMs);
+  async rate(load: Load, { forMs, warmUpCalls }: Timing): Promise<[number, number]> {
+    // A batch counts as ten calls.
+    const warmAt = this.#count + warmUpCalls * Math.max(1, load.size / 10);
+    await this.#flow(load, () => this.#count < warmAt);
     const before = this.#count;
     const startedAt = performance.now();
-    const missing = await this.#flow(load, forMs);
+    const missing = await this.#flow(load, () => performance.now() < startedAt + forMs);
     return [((this.#count - before) / (performance.now() - startedAt)) * 1000, missing];
   }
 
@@ -60,12 +62,10 @@ export class Pair {
     await Promise.all([once(this.#consumer, 'exit'), this.#producer.close()]);
   }
 
-  async #flow({ callers, size, isTransactional = false }: Load, forMs: number): Promise<number> {
-    const until = performance.now() + forMs;
+  async #flow({ callers, size, isTransactional = false }: Load, hasMore: () => boolean): Promise<number> {
     const next = () => ({ key: `k${this.#count % KEYS}`, body: { n: ++this.#count } });
     const call = async (): Promise<void> => {
-      while (performance.now() < until)
-        await this.#producer.append(Array.from({ length: size }, next), isTransactional);
+      while (hasMore()) await this.#producer.append(Array.from({ length: size }, next), isTransactional);
     };
     await Promise.all(Array.from({ length: callers }, call));
     this.#consumer.send(this.#count);

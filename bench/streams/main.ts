@@ -18,13 +18,19 @@ type Print = (text: string) => void;
 
 const ROWS = ['append', 'replay', 'scale', 'postgres', 'redis'];
 const FULL = {
-  forMs: 1000,
+  timing: { forMs: 1000, warmUpCalls: 2000 },
   events: 1_000_000,
   sample: 200_000,
   replayMaxMs: 15_000,
   latencies: 60,
 };
-const SHORT = { forMs: 300, events: 48_000, sample: 16_000, replayMaxMs: 3000, latencies: 20 };
+const SHORT = {
+  timing: { forMs: 300, warmUpCalls: 100 },
+  events: 48_000,
+  sample: 16_000,
+  replayMaxMs: 3000,
+  latencies: 20,
+};
 
 const count = (value: number): string => Math.round(value).toLocaleString('en-US');
 const rate = (label: string, target: number): Measure => ({ label, unit: 'events/s', better: 'higher', target });
@@ -43,7 +49,7 @@ async function onPostgres(
   rows: readonly string[],
   print: Print,
 ): Promise<Figure[]> {
-  const { forMs, events, sample, replayMaxMs } = options.short ? SHORT : FULL;
+  const { timing, events, sample, replayMaxMs } = options.short ? SHORT : FULL;
   const figures: Figure[] = [];
   const compare = async (
     runs: number,
@@ -58,7 +64,7 @@ async function onPostgres(
     for (const isTransactional of [true, false]) {
       const label = `${CALLERS} callers append, ${isTransactional ? 'each in a transaction' : 'without transactions'}`;
       await compare(options.runs, rate(label, isTransactional ? 1.5 : 5), (site) =>
-        measureAppends(site, isTransactional, forMs),
+        measureAppends(site, isTransactional, timing),
       );
     }
   if (rows.includes('replay'))
@@ -107,7 +113,7 @@ function acrossProcesses(
   { runs, short }: StreamBenchOptions,
   print: Print,
 ): Promise<readonly Figure[]> {
-  const { forMs, latencies } = short ? SHORT : FULL;
+  const { timing, latencies } = short ? SHORT : FULL;
   const isRedis = server === 'redis';
   const name = isRedis ? 'Redis' : 'PostgreSQL';
   const loads: Record<string, Load> = {
@@ -130,7 +136,7 @@ function acrossProcesses(
   const measure = async (implementation: Implementation): Promise<number[]> => {
     const pair = await Pair.start(implementation, await emptyServer());
     const rates: [number, number][] = [];
-    for (const load of Object.values(loads)) rates.push(await pair.rate(load, forMs));
+    for (const load of Object.values(loads)) rates.push(await pair.rate(load, timing));
     const times: number[] = [];
     for (const [pauseMs, isTransactional] of Object.values(deliveries))
       times.push(await pair.latency(pauseMs === 0 ? 5 * latencies : latencies, pauseMs, isTransactional));

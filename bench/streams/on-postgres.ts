@@ -1,7 +1,7 @@
 /** The workloads on PostgreSQL. */
 import { setTimeout as delay } from 'node:timers/promises';
 import pg from 'pg';
-import { perSecond } from '../engines/measure.ts';
+import { perSecond, type Timing } from '../engines/measure.ts';
 import type { Contender, EventLog } from './contenders.ts';
 import { Tally } from './tally.ts';
 
@@ -47,13 +47,13 @@ let groups = 0;
 export async function measureAppends(
   { log }: Site,
   isTransactional: boolean,
-  forMs: number,
+  timing: Timing,
   after = 0,
 ): Promise<[number, number]> {
   const [tally, stop] = [new Tally(APPENDS_MAX), new AbortController()];
   const consuming = log.consume(`group ${++groups}`, tally.add, stop.signal, after);
   let count = 0;
-  const [rate] = await perSecond(CALLERS, forMs, (caller) =>
+  const [rate] = await perSecond(CALLERS, timing, (caller) =>
     log.append(`k${caller}x${count % 50}`, { n: ++count }, isTransactional),
   );
   const missing = await tally.missingOf(count);

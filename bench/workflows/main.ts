@@ -29,8 +29,15 @@ const ROWS = [
   'triggers',
   'event-waits',
 ];
-const FULL = { forMs: 2000, children: 1000, childrenMaxMs: 15_000, sleeping: 100_000, idleMs: 10_000 };
-const SHORT = { forMs: 300, children: 50, childrenMaxMs: 15_000, sleeping: 1000, idleMs: 1000 };
+const FULL = {
+  forMs: 2000,
+  warmUpRuns: 1000,
+  children: 1000,
+  childrenMaxMs: 15_000,
+  sleeping: 100_000,
+  idleMs: 10_000,
+};
+const SHORT = { forMs: 300, warmUpRuns: 50, children: 50, childrenMaxMs: 15_000, sleeping: 1000, idleMs: 1000 };
 /** A run has reached its wait after this time. OpenWorkflow's idle worker polls once a second. */
 const SETTLE_MS: Readonly<Record<string, number>> = { OpenWorkflow: 1100 };
 
@@ -127,7 +134,7 @@ export async function benchWorkflows(
       chunks: async () => (await streamed(entrant, { forMs: size.forMs / 2, gapMs: 0 }))?.perSecond ?? null,
       children: () => worker.ask('children', size.children, size.childrenMaxMs),
     };
-    await worker.ask('throughput', size.forMs);
+    await worker.ask('warmUp', size.warmUpRuns);
     for (const [row, measure] of Object.entries(measures).filter(([row]) => wants(row))) {
       const values: number[] = [];
       for (let value = await measure(); value !== null && values.push(value) < runs;) value = await measure();

@@ -3,7 +3,7 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { median } from '../core/report.ts';
-import { perSecond } from '../engines/measure.ts';
+import { perSecond, warmUp } from '../engines/measure.ts';
 import { requestsSent } from '../engines/requests.ts';
 import { serve } from '../rpc.ts';
 import { CONTENDERS, type Engine, IN_FLIGHT } from './contenders.ts';
@@ -30,9 +30,10 @@ const workloads = {
       signalledAt = nowMs();
     });
   },
+  warmUp: (runs: number): Promise<void> => warmUp(IN_FLIGHT, runs, () => engine.steps(randomUUID())),
   /** Returns runs per second. */
   throughput: async (forMs: number): Promise<number> =>
-    (await perSecond(IN_FLIGHT, forMs, () => engine.steps(randomUUID())))[0]!,
+    (await perSecond(IN_FLIGHT, { forMs, warmUpCalls: 0 }, () => engine.steps(randomUUID())))[0]!,
   /** Returns the median duration. Each run starts on an idle system. */
   async alone(forMs: number): Promise<number> {
     const durations: number[] = [];

@@ -7,8 +7,8 @@ import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { killOnExit, temporaryDirectory } from '../../cleanup.ts';
 import { type Figure, median } from '../../core/report.ts';
-import { type Measure, measureAlternating, perSecond } from '../../engines/measure.ts';
-import { CALLERS } from '../workloads.ts';
+import { type Measure, measureAlternating } from '../../engines/measure.ts';
+import { addsPerSecond, CALLERS } from '../workloads.ts';
 import { CONTENDERS, type Level, PEERS_FOLDER, QUORATE, type SqliteContender } from './contenders.ts';
 import type { Command, Report } from './worker-process.ts';
 
@@ -20,8 +20,8 @@ export interface SqliteBenchOptions {
 }
 
 /** A peer would need minutes for the backlog, so its rate is that of the first `peerMs`. Quorate drains all of it. */
-const FULL = { jobs: 100_000, peerMs: 1500, addMs: 400, samples: 15, lockMs: 5000 };
-const SHORT = { jobs: 3000, peerMs: 200, addMs: 100, samples: 3, lockMs: 500 };
+const FULL = { jobs: 100_000, peerMs: 1500, adding: { forMs: 400, warmUpCalls: 1000 }, samples: 15, lockMs: 5000 };
+const SHORT = { jobs: 3000, peerMs: 200, adding: { forMs: 100, warmUpCalls: 50 }, samples: 3, lockMs: 500 };
 const RUNS_MAX = 3;
 const LEVELS: readonly Level[] = ['full', 'normal'];
 /** After this time without a commit, a waiting process polls at its lowest rate. */
@@ -77,8 +77,8 @@ class SqliteBench {
       const measures = [rate(level, 'adding one at a time', 1), rate(level, `adding singly, ${CALLERS} callers`, 3)];
       const measure = async (contender: SqliteContender): Promise<number[]> => {
         const queue = await contender.open(this.#newPath(), level);
-        const adding = async (callers: number) =>
-          (await perSecond(callers, this.#size.addMs, async (number) => queue.add({ number })))[0];
+        const adding = (callers: number) =>
+          addsPerSecond(callers, this.#size.adding, async (number) => queue.add({ number }));
         const rates = [await adding(1), await adding(CALLERS)];
         await queue.close();
         return rates;
