@@ -156,6 +156,7 @@ export function claimIdsById(claims: readonly QueueClaim[]): string {
 
 export function inOrderOf(ids: readonly string[], jobs: readonly ClaimedQueueJob[]): readonly ClaimedQueueJob[] {
   if (jobs.every(({ id }, at) => id === ids[at])) return jobs;
-  const found = new Map(jobs.map((job) => [job.id, job]));
+  const found = new Map<string, ClaimedQueueJob>();
+  for (let at = 0; at < jobs.length; at++) found.set(jobs[at]!.id, jobs[at]!);
   return ids.map((id) => found.get(id)).filter((job) => job !== undefined);
 }

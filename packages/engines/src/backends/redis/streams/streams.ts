@@ -40,17 +40,18 @@ function eventsOf(reply: unknown): StoredStreamEvent[] {
   const parts = text!.split('\0');
   const events: StoredStreamEvent[] = [];
   for (let at = 0; at + 3 < parts.length; at += 4) {
-    const [, partition, offset, timeMs, version, id, key] = FIELDS.exec(parts[at + 1]!)!;
+    // Destructuring would allocate an iterator's result for each field.
+    const fields = FIELDS.exec(parts[at + 1]!)!;
     events.push({
-      id: id!,
-      key: key!,
+      id: fields[5]!,
+      key: fields[6]!,
       headers: parts[at + 2]!,
       body: parts[at + 3] || (large.shift() ?? ''),
       position: Number(parts[at]),
-      partition: Number(partition),
-      offset: Number(offset),
-      version: Number(version),
-      timeMs: Number(timeMs),
+      partition: Number(fields[1]),
+      offset: Number(fields[2]),
+      version: Number(fields[4]),
+      timeMs: Number(fields[3]),
     });
   }
   return events;

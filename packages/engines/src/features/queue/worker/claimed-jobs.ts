@@ -256,7 +256,7 @@ export class ClaimedJobs<Tx> {
         continue;
       }
       let crashes = 0;
-      for (const { job } of attempts) crashes = Math.max(crashes, job.crashes);
+      for (let at = 0; at < attempts.length; at++) crashes = Math.max(crashes, attempts[at]!.job.crashes);
       const permission = this.#suspects.tryEnter(crashes, settings.ttlMs, this.#onRetry);
       if (permission !== undefined)
         this.#start(attempts, permission, crashes < SUSPECT_CRASHES ? 0 : this.#headStartMs());
@@ -303,9 +303,9 @@ export class ClaimedJobs<Tx> {
   #start(attempts: readonly Attempt<Tx>[], permission: Disposable | undefined, delayMs = 0): void {
     const call: Call = { jobsLeft: attempts.length, permission };
     this.#calls++;
-    for (const attempt of attempts) {
-      this.#prefetched.delete(attempt);
-      this.#running.set(attempt, call);
+    for (let at = 0; at < attempts.length; at++) {
+      this.#prefetched.delete(attempts[at]!);
+      this.#running.set(attempts[at]!, call);
     }
     if (delayMs === 0) this.#call(attempts);
     else this.#callAfter(delayMs, attempts);

@@ -6,7 +6,7 @@ import { ANY, Instant, type OwnContext, rejects } from '@quorate/patterns/base';
 import type { StoredStreamEvent, StreamRange } from '../../../ports/stream-store.ts';
 import { sleepUnlessAborted } from '../../../runtime/async/time.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
-import type { HandlerRun, Invoke } from '../../../runtime/handlers/handlers.ts';
+import type { HandlerRun, HandlerTask, Invoke } from '../../../runtime/handlers/handlers.ts';
 import { awaitOutcome } from '../../../runtime/handlers/outcome.ts';
 import { Operation, type OperationCall } from '../../../runtime/tracing/operation.ts';
 import { boundary, checked } from '../../../runtime/validation/arguments.ts';
@@ -34,6 +34,7 @@ const CONSUME = new Operation('stream.consume');
 const ACKNOWLEDGE_MS = 1000;
 const RETRY_MS = 250;
 const SKIPPED: unique symbol = Symbol('skipped');
+const CHECKED: unique symbol = Symbol('checked');
 
 // Undefined where the module is missing, as in a browser. A static import would make the whole package fail to load.
 const asyncHooks = globalThis.process?.getBuiltinModule?.('node:async_hooks');
@@ -213,8 +214,11 @@ export class Batch<Tx> implements HandlerRun {
   async #run(given: readonly StoredStreamEvent[] | undefined): Promise<Cursor> {
     const { log, handler } = this.#config;
     const { crashes = 0 } = this.cursor.value;
-    const events = await this.#read(given);
-    if (events === undefined) return this.#progress;
+    const { range } = this.#claim;
+    // The `await` also keeps the batch from ending before its consumer has registered it.
+    const read = await (given ?? this.#read());
+    if (read === undefined) return this.#progress;
+    const events = consecutive(read, ({ offset }) => offset - range.after);
     if (events.length === 0)
       return this.#failures.stop(
         this.#progress,
@@ -239,14 +243,13 @@ export class Batch<Tx> implements HandlerRun {
   }
 
   /**
-   * Returns the batch's events up to the first missing offset. It reads them from the store unless they are `given`. If
-   * the read fails, it pauses and returns undefined, and no event is charged with a failed attempt.
+   * Reads the batch's events from the store. If that fails, it pauses and returns undefined, and no event is charged
+   * with a failed attempt.
    */
-  async #read(given: readonly StoredStreamEvent[] | undefined): Promise<readonly StoredStreamEvent[] | undefined> {
+  async #read(): Promise<readonly StoredStreamEvent[] | undefined> {
     const { log } = this.#config;
-    const { range } = this.#claim;
     try {
-      return consecutive(given ?? (await log.read([range])), ({ offset }) => offset - range.after);
+      return await log.read([this.#claim.range]);
     } catch (error) {
       this.#failures.warnOfRequest(error);
       await sleepUnlessAborted(log.context.env, RETRY_MS, this.#draining);
@@ -292,28 +295,54 @@ export class Batch<Tx> implements HandlerRun {
     for (let at = 0; at < events.length; at++) tally.wait.add(startedAtMs - events[at]!.timeMs);
   }
 
-  async #callForEach(handler: StreamHandler<unknown>, events: readonly StoredStreamEvent[]): Promise<void> {
-    const { log, schema } = this.#config;
+  /** Calls the handler for one event after another. Callbacks take the place of a loop, to save promises. */
+  #callForEach(handler: StreamHandler<unknown>, events: readonly StoredStreamEvent[]): Promise<void> {
+    const { log, schema, asyncContext } = this.#config;
     const { signal } = this.#controller;
+    const { promise, resolve, reject } = Promise.withResolvers<void>();
     const until = this.#now + ACKNOWLEDGE_MS;
-    for (let at = 0; at < events.length; at++) {
-      const stored = events[at]!;
+    let at = 0;
+    let event: StreamEvent;
+    const call = (): unknown => handler(Object.assign(event, { attempt: this.#attempt, signal }));
+    const deliver = (next: StreamEvent): void => {
+      event = next;
+      log.context.handlers.start(task);
+    };
+    const deliverNext = (): void => {
+      const stored = events[at++];
       const startedAt = this.#now;
-      if (startedAt > until || !this.#mayCall || stored.offset !== this.#offset + 1) return;
+      if (startedAt > until || !this.#mayCall || stored === undefined) return resolve();
       this.#call = { events: [stored], startedAt };
-      const attempt = this.#attempt;
-      const event = schema === undefined ? this.#decoded(stored) : await this.#validated(stored);
-      const result = await this.#invoke(() => handler(Object.assign(event, { attempt, signal })));
-      if (result === SKIPPED) return;
-      const pending = awaitOutcome(log.context.env, 'the handler', result);
-      if (pending instanceof Promise) await pending;
-      this.#advance();
-    }
+      if (schema === undefined) deliver(this.#decoded(stored));
+      else this.#validated(stored).then(deliver, reject);
+    };
+    const onResult = (result: unknown): void => {
+      if (result === SKIPPED) return resolve();
+      try {
+        const pending = awaitOutcome(log.context.env, 'the handler', result);
+        if (pending instanceof Promise) return void pending.then(onResult, reject);
+        this.#advance();
+        deliverNext();
+      } catch (error) {
+        reject(error);
+      }
+    };
+    const task: HandlerTask = {
+      feature: this.feature,
+      name: this.name,
+      asyncContext,
+      isAtLeastOnce: true,
+      perform: (invoke) => this.#perform(invoke, call),
+      onResult,
+      onError: reject,
+    };
+    deliverNext();
+    return promise;
   }
 
   async #callOnce(handler: StreamBatchHandler<unknown, Tx>, all: readonly StoredStreamEvent[]): Promise<void> {
     this.#call = { events: all.slice(0, 1), startedAt: this.#now };
-    const valid = await this.#validPrefix(all);
+    const valid = this.#config.schema === undefined ? this.#decodedPrefix(all) : await this.#validPrefix(all);
     const events = all.slice(0, valid.length);
     const { signal } = this.#controller;
     const next = movedTo(this.cursor.value, events.at(-1)!.offset);
@@ -321,7 +350,16 @@ export class Batch<Tx> implements HandlerRun {
     this.#transaction = new BatchTransaction(this.#config, this.cursor, next, signal);
     const { run: transaction, complete } = this.#transaction;
     const batch = { partition: this.cursor.slot, attempt: this.#attempt, signal, transaction, complete };
-    if ((await this.#invoke(() => handler(valid, checked(batch, BATCH)))) !== SKIPPED) this.#advance();
+    const call = (): unknown => handler(valid, checked(batch, BATCH));
+    const { env, handlers } = this.#config.log.context;
+    const result = await handlers.run(this, (invoke) => this.#perform(invoke, call));
+    if (result === SKIPPED) return;
+    if (result !== CHECKED) {
+      const pending = awaitOutcome(env, 'the handler', result);
+      if (pending instanceof Promise) await pending;
+      if (this.#transaction.isUsed) await this.#transaction.ended();
+    }
+    this.#advance();
   }
 
   /** Moves past the events of a call that has succeeded. */
@@ -347,14 +385,24 @@ export class Batch<Tx> implements HandlerRun {
   }
 
   /**
-   * Decodes and validates the events, and returns those before the first invalid one. Throws if the very first is
-   * invalid. So an invalid event fails only the batch that begins with it.
+   * Decodes the events, and returns those before the first that fails. Throws if that is the very first. So an invalid
+   * event fails only the batch that begins with it.
    */
+  #decodedPrefix(all: readonly StoredStreamEvent[]): StreamEvent[] {
+    const decoded: StreamEvent[] = [];
+    try {
+      for (let at = 0; at < all.length; at++) decoded.push(this.#decoded(all[at]!));
+    } catch (error) {
+      if (decoded.length === 0) throw error;
+    }
+    return decoded;
+  }
+
+  /** Like `#decodedPrefix`, and also validates the events. */
   async #validPrefix(all: readonly StoredStreamEvent[]): Promise<StreamEvent[]> {
     const valid: StreamEvent[] = [];
     try {
-      for (const stored of all)
-        valid.push(this.#config.schema === undefined ? this.#decoded(stored) : await this.#validated(stored));
+      for (const stored of all) valid.push(await this.#validated(stored));
     } catch (error) {
       if (valid.length === 0) throw error;
     }
@@ -362,19 +410,14 @@ export class Batch<Tx> implements HandlerRun {
   }
 
   /**
-   * Runs `call`, which calls the handler with the events in `this.#call`. It may first yield to the event loop, and
-   * resolves with `SKIPPED` if the claim has ended or the consumer has begun to stop by then. Otherwise it resolves
-   * with any result that the caller must still pass to `awaitOutcome`.
+   * Runs `call`, which calls the handler with the events in `this.#call`. It yields `SKIPPED` if the claim has ended or
+   * the consumer has begun to stop. It yields `CHECKED` if it has checked the handler's result and transaction.
+   * Otherwise it yields that result, and leaves the checks to the caller.
    */
-  #invoke(call: () => unknown): unknown {
-    const { handlers } = this.#config.log.context;
-    return handlers.run(this, (invoke) => {
-      if (!this.#mayCall) return SKIPPED;
-      if (CONSUME.isObserved) return this.#callTraced(invoke, call);
-      return handlers.isWrapped || this.#transaction !== undefined
-        ? this.#callWrapped(invoke, call)
-        : this.#enter(call);
-    });
+  #perform(invoke: Invoke, call: () => unknown): unknown {
+    if (!this.#mayCall) return SKIPPED;
+    if (CONSUME.isObserved) return this.#callTraced(invoke, call);
+    return this.#config.log.context.handlers.isWrapped ? this.#callWrapped(invoke, call) : this.#enter(call);
   }
 
   #enter(call: () => unknown): unknown {
@@ -382,7 +425,7 @@ export class Batch<Tx> implements HandlerRun {
   }
 
   /** Checks the handler's result inside the option `around`, and its transaction afterwards. */
-  async #callWrapped(invoke: Invoke, call: () => unknown): Promise<void> {
+  async #callWrapped(invoke: Invoke, call: () => unknown): Promise<typeof CHECKED> {
     const { log, handler, settings } = this.#config;
     const { events } = this.#call!;
     const describe = () => describeEvents(this.#config, events, this.#attempt, handler.kind === 'batch');
@@ -390,9 +433,10 @@ export class Batch<Tx> implements HandlerRun {
       awaitOutcome(log.context.env, 'the handler', await this.#enter(call)),
     );
     await this.#transaction?.ended();
+    return CHECKED;
   }
 
-  #callTraced(invoke: Invoke, call: () => unknown): Promise<void> {
+  async #callTraced(invoke: Invoke, call: () => unknown): Promise<typeof CHECKED> {
     const { log, group, handler } = this.#config;
     const { events } = this.#call!;
     const { id, partition, position } = events[0]!;
@@ -411,11 +455,14 @@ export class Batch<Tx> implements HandlerRun {
           ? events.map((event) => headersOf(event).trace).filter((each) => each !== undefined)
           : undefined,
     };
-    return CONSUME.trace(operation, () =>
-      this.#callWrapped(invoke, call).catch((error: unknown) => {
+    await CONSUME.trace(operation, async () => {
+      try {
+        await this.#callWrapped(invoke, call);
+      } catch (error) {
         if (this.#controller.signal.aborted && this.#timedOut === undefined) operation.isInterrupted = true;
         throw error;
-      }),
-    );
+      }
+    });
+    return CHECKED;
   }
 }

@@ -55,6 +55,11 @@ export class BatchTransaction<Tx> {
 
   readonly complete = (tx: Tx): Promise<void> => this.#remember(this.#moveCursor(tx));
 
+  /** Whether `ended` has anything to wait for or to check. */
+  get isUsed(): boolean {
+    return this.#latest !== undefined || this.mayBeCommitted;
+  }
+
   /**
    * Waits for the handler's last call of `batch.transaction()` or `batch.complete()`, and rejects if that call has
    * failed. It rejects even if the handler ignored the error, because the batch must not be acknowledged without its
