@@ -115,6 +115,16 @@ describe.each(Object.entries({ ...READERS, 'the job of a trigger': TRIGGER }))('
     expect(await readsOf(reader, generating(isAsync))).toEqual([{ amount: 20, reference: expect.any(String) }]);
   });
 
+  test('keeps a default of the current time beside a transformed field', async () => {
+    // The time does not pass within one call.
+    let time = 0;
+    const schema = schemaOf(({ amount, at = time }) => {
+      void setImmediate(() => time++);
+      return typeof amount === 'number' ? { amount: `${amount} EUR`, at } : undefined;
+    });
+    expect(await readsOf(reader, schema)).toEqual([{ amount: '20 EUR', at: expect.any(Number) }]);
+  });
+
   test('is transformed once', async () => {
     expect(await readsOf(reader, schemaOf(toCents))).toEqual([{ cents: 2000 }]);
     const doubling = schemaOf(({ amount }) => ({ amount: 2 * (amount as number) }));
@@ -164,6 +174,12 @@ test('stripped fields are not stored, and a repeat is compared by its input', as
   const { events } = await stream.browse();
   const stored = [(await queue.get('id'))!.data, ...events.map(({ body }) => body)];
   expect(stored).toEqual(Array(2).fill({ amount: 20, reference: expect.any(String) }));
+});
+
+test('stripped fields are not stored beside a transformed one either', async () => {
+  await using box = sandbox({ ioMaxMs: 0 });
+  const queue = box.instance().queue('queue', { schema: schemaOf(({ amount }) => ({ amount: `${amount} EUR` })) });
+  expect((await queue.get(await queue.add(INPUT)))!.data).toEqual({ amount: 20 });
 });
 
 describe('a value whose readers generate their own defaults', () => {

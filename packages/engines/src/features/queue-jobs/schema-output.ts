@@ -94,12 +94,13 @@ export class SchemaOutputs {
     const output = yield deserialise(input);
     const text = storableText(output);
     if (text === input) return data;
-    if (text !== undefined) {
-      // Only the order of the fields differs, or a date has been parsed. The input stays readable with SQL.
-      if (isSameValue(output, deserialise(input))) return data;
-      const stored = (yield* isUnchanged(text)) ? this.#values.seal(text) : undefined;
-      if (stored !== undefined && byteLength(stored) <= VALUE_MAX_BYTES) return stored;
-    }
+    // Only the order of the fields differs, or a date has been parsed. The input stays readable with SQL.
+    if (text !== undefined && isSameValue(output, deserialise(input))) return data;
+    const isStorable = text !== undefined;
+    const settled =
+      isStorable && (yield* isUnchanged(text)) ? text : yield* completed(deserialise(input), output, isStorable);
+    const stored = settled && this.#values.seal(settled);
+    if (stored !== undefined && byteLength(stored) <= VALUE_MAX_BYTES) return stored;
     if (isAlike(output, yield deserialise(input))) return data;
     throw invalid(
       `the ${this.#owner}'s schema returns another output each time it checks ${what}, and that output cannot be stored in its place: pass the generated values yourself, or move the schema's transforms into the handler`,
@@ -124,6 +125,23 @@ function* isUnchanged(text: string): Decision<boolean> {
   }
 }
 
+/**
+ * Returns the text of `input` with its defaults and without stripped fields, for a schema that transforms others.
+ * Comparing two outputs is not enough there, because a default of the current time differs only sometimes. Returns
+ * undefined if that changes nothing, or if the schema has another output for that text.
+ */
+function* completed(input: unknown, output: unknown, isStorable: boolean): Decision<string | undefined> {
+  const filled = withDefaults(input, output);
+  // A stripped field may decide a part of the output that cannot be compared.
+  const text = isStorable || membersAlsoIn(input, output) === input ? storableText(filled) : undefined;
+  if (text === undefined || isSameValue(filled, input)) return undefined;
+  try {
+    return isAlike(output, yield deserialise(text)) ? text : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
 function* stripped(input: unknown): Decision<unknown> {
   const copyOf = (value: unknown): unknown => storedCopy('the value', value, ACCEPTED);
   const output = yield copyOf(input);
@@ -138,16 +156,29 @@ function* stripped(input: unknown): Decision<unknown> {
   }
 }
 
+const haveSameShape = (a: unknown, b: unknown): boolean =>
+  Array.isArray(a) ? Array.isArray(b) && a.length === b.length : isPlain(a) && isPlain(b);
+
+/** Returns the members of `output`, with their values from `input` where that has them. */
+function withDefaults(input: unknown, output: unknown): unknown {
+  if (!haveSameShape(input, output)) return input;
+  const own = Object(input);
+  if (Array.isArray(output)) return output.map((part, index) => withDefaults(own[index], part));
+  const members = Object.entries(Object(output));
+  return Object.fromEntries(
+    members.map(([name, part]) => [name, Object.hasOwn(own, name) ? withDefaults(own[name], part) : part]),
+  );
+}
+
 /** Returns `input` itself if `output` has all of its members, at every depth. */
 function membersAlsoIn(input: unknown, output: unknown): unknown {
-  const isList = Array.isArray(input) && Array.isArray(output) && input.length === output.length;
-  if (!isList && !(isPlain(input) && isPlain(output))) return input;
-  const all = Object.entries(input);
+  if (!haveSameShape(input, output)) return input;
+  const all = Object.entries(Object(input));
   const kept = all
-    .filter(([name]) => Object.hasOwn(output, name))
+    .filter(([name]) => Object.hasOwn(Object(output), name))
     .map(([name, part]) => [name, membersAlsoIn(part, Object(output)[name])] as const);
   if (kept.length === all.length && kept.every(([, part], index) => Object.is(part, all[index]![1]))) return input;
-  return isList ? kept.map(([, part]) => part) : Object.fromEntries(kept);
+  return Array.isArray(input) ? kept.map(([, part]) => part) : Object.fromEntries(kept);
 }
 
 /** Whether `other` equals `output`, apart from the values that differ in `again`, a second output for the same input. */

@@ -30,8 +30,8 @@ export interface QueueOptions<In = unknown, D = In, R = unknown> {
    * Any Standard Schema, such as one of Zod or Valibot. `add()` refuses a payload that does not match. Workers check it
    * again, pass the schema's output to the handler, and dead-letter a job that does not match.
    *
-   * The output is stored if the schema accepts it unchanged, so a generated default is the same in every attempt.
-   * Otherwise the input is stored, and `add()` refuses a schema that generates values.
+   * Defaults are stored and stripped fields are not, so a generated default is the same in every attempt.
+   * `add()` refuses a schema that generates values which it does not accept as input.
    */
   readonly schema?: QueueSchema<In | NoInfer<WithDefaults<In>>, D> | undefined;
   /**

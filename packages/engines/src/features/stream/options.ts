@@ -53,7 +53,7 @@ export interface StreamOptions<In = unknown, E = In> {
   readonly versioned?: boolean | undefined;
   /**
    * Any Standard Schema. `append()` refuses a body that does not match, and readers get the schema's output. As in a
-   * queue, that output is stored if the schema accepts it unchanged. Otherwise the schema must not generate values.
+   * queue, defaults are stored and stripped fields are not. The schema must accept the values that it generates.
    */
   readonly schema?: QueueSchema<In, E> | undefined;
   /**
