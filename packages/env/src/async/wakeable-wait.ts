@@ -15,7 +15,11 @@ export class WakeableWait {
   readonly #env: TimeEnv;
   #wakers: Set<() => void> | undefined;
   /** Shared by the waits that only a `wake` ends. */
-  #untimed: PromiseWithResolvers<void> | undefined;
+  #untimed: Promise<void> | undefined;
+  #endUntimed: (() => void) | undefined;
+  readonly #keepResolver = (resolve: () => void): void => {
+    this.#endUntimed = resolve;
+  };
 
   constructor(env: TimeEnv) {
     this.#env = env;
@@ -28,8 +32,8 @@ export class WakeableWait {
    */
   until(at: number, isOver?: () => boolean): Promise<void> {
     if (at !== Number.POSITIVE_INFINITY || isOver !== undefined) return this.#wait(at, isOver);
-    this.#untimed ??= Promise.withResolvers();
-    return this.#untimed.promise;
+    this.#untimed ??= new Promise(this.#keepResolver);
+    return this.#untimed;
   }
 
   #wait(at: number, isOver: (() => boolean) | undefined): Promise<void> {
@@ -54,8 +58,8 @@ export class WakeableWait {
 
   /** Ends the waits in progress. */
   wake(): void {
-    this.#untimed?.resolve();
-    this.#untimed = undefined;
+    this.#endUntimed?.();
+    this.#untimed = this.#endUntimed = undefined;
     if (this.#wakers !== undefined) for (const wake of this.#wakers) wake();
   }
 }

@@ -10,7 +10,7 @@ import { hashKey } from '@quorate/patterns/partitioning';
 import type { Ending, StoredQueueJob } from '../../ports/queue-store.ts';
 import { Coalescer } from '../../runtime/async/coalescer.ts';
 import { orAborted } from '../../runtime/async/or-aborted.ts';
-import { withTimeout } from '../../runtime/async/time.ts';
+import { PendingRequest } from '../../runtime/async/pending-request.ts';
 import type { Context } from '../../runtime/context.ts';
 import { isTransient } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
@@ -148,11 +148,7 @@ export class Results {
     using _ = this.#register(storedIds, waiter);
     for (;;) {
       let status: Status | 'unknown' | undefined = waiter.status?.state === 'completed' ? waiter.status : undefined;
-      for (const storedId of storedIds)
-        status ??= await new Promise<Status | 'unknown' | undefined>((resolve, reject) => {
-          waiter.skipRead = resolve;
-          this.#read(request, storedId, waitMaxMs - pacer.waitedMs).then(resolve, reject);
-        });
+      for (const storedId of storedIds) status ??= await this.#read(request, storedId, waiter);
       status ??= waiter.status;
       if (status === undefined) throw new EngineError('refused', `${job} does not exist`, { reason: 'not-found' });
       if (status !== 'unknown') {
@@ -201,27 +197,28 @@ export class Results {
     return endings;
   }
 
-  /** Reads the status of a job. Returns undefined if the job does not exist, and `unknown` during an outage. */
-  async #read(
-    { queue, signal, read }: ResultRequest,
-    id: string,
-    leftMs: number,
-  ): Promise<Status | 'unknown' | undefined> {
-    signal?.throwIfAborted();
-    this.#wanted.set(queue, (this.#wanted.get(queue) ?? new Set<string>()).add(id));
-    const reading = this.#reads.join(queue, () => this.#readWanted(queue, read));
-    // Stop waiting for this read when the `Coordinator` starts to close. If it is already closing, wait for the read.
-    const closing = this.#context.shutdown.closing.aborted ? undefined : this.#context.shutdown.closing;
-    const timeoutMs = Math.min(READ_MAX_MS, Math.max(READ_MIN_MS, leftMs));
-    try {
-      const found = await withTimeout(this.#context.env, timeoutMs, queue, () =>
-        orAborted(orAborted(reading, closing), signal),
-      );
-      return found.get(id);
-    } catch (error) {
-      if (signal?.aborted === true || !isTransient(error)) throw error;
-      return 'unknown';
-    }
+  /**
+   * Reads the status of a job. Returns undefined if the job does not exist, and `unknown` during an outage or after
+   * `waiter.skipRead()`.
+   */
+  #read(request: ResultRequest, id: string, waiter: Waiter): Promise<Status | 'unknown' | undefined> {
+    const { queue, waitMaxMs, signal, read } = request;
+    const { env, shutdown } = this.#context;
+    return new Promise((resolve, reject) => {
+      waiter.skipRead = resolve;
+      signal?.throwIfAborted();
+      this.#wanted.set(queue, (this.#wanted.get(queue) ?? new Set<string>()).add(id));
+      const reading = this.#reads.join(queue, () => this.#readWanted(queue, read));
+      // Stop waiting for this read when the `Coordinator` starts to close. If it is already closing, wait for the read.
+      const closing = shutdown.closing.aborted ? undefined : shutdown.closing;
+      new PendingRequest(
+        env,
+        { what: queue, timeoutMs: Math.min(READ_MAX_MS, Math.max(READ_MIN_MS, waitMaxMs - waiter.pacer.waitedMs)) },
+        () => orAborted(orAborted(reading, closing), signal),
+        (found) => resolve(found.get(id)),
+        (error) => (signal?.aborted === true || !isTransient(error) ? reject(error) : resolve('unknown')),
+      ).start();
+    });
   }
 
   async #readWanted(queue: string, read: ResultRequest['read']): Promise<Map<string, Status>> {

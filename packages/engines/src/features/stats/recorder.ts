@@ -154,8 +154,8 @@ export class Recorder {
   /** Returns the figures to add to, which will be written within a minute. */
   seriesOf(subject: Subject, probe: BacklogProbe | undefined): Series {
     if (probe !== undefined) this.#probes.set(subject, probe);
-    this.#schedule();
-    return this.#open.getOrInsertComputed(subject, () => new Series());
+    if (this.#timer === undefined) this.#schedule();
+    return this.#open.get(subject) ?? this.#open.getOrInsert(subject, new Series());
   }
 
   /** The open figures as they would be written now. */

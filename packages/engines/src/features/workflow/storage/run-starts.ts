@@ -25,6 +25,8 @@ export interface Start {
   readonly mismatch?: EngineError;
 }
 
+const ADDED: Start = { isNew: true, isAdded: true };
+
 /** The part of a run store that `RunStarts` needs. */
 interface Store {
   readonly context: Context<unknown>;
@@ -49,22 +51,22 @@ export class RunStarts {
     // Without a transaction, add the deadline timers before the runs, so that a crash leaves no run without its timer.
     if (tx === undefined) await this.#store.timers.add(jobs);
     const added = await this.#store.jobQueue.addJobs(jobs, tx);
-    const startOf = async (job: NewQueueJob): Promise<Start> => {
-      if (tx !== undefined)
-        return this.#startOf(job, await this.#store.port.payloadWithin!(tx, this.#store.queue, job.id));
-      const stored = await this.#store.send(() => this.#store.payload(job.id), true);
-      if (stored !== undefined) await this.#store.timers.remove(job, stored);
-      return this.#startOf(job, stored);
-    };
-    const starts = await Promise.all(
-      jobs.map(
-        async (job, at): Promise<Start> => (added[at] === undefined ? startOf(job) : { isNew: true, isAdded: true }),
-      ),
-    );
+    const starts = added.includes(undefined)
+      ? await Promise.all(jobs.map((job, at) => (added[at] === undefined ? this.#repeated(job, tx) : ADDED)))
+      : jobs.map(() => ADDED);
     const fresh = jobs.filter((_, at) => starts[at]!.isNew);
     if (tx !== undefined) await this.#store.timers.add(fresh, tx);
     this.count(fresh, tx !== undefined);
     return starts;
+  }
+
+  /** Returns the result for a job that the store has not added, because its id is taken. */
+  async #repeated(job: NewQueueJob, tx: unknown): Promise<Start> {
+    if (tx !== undefined)
+      return this.#startOf(job, await this.#store.port.payloadWithin!(tx, this.#store.queue, job.id));
+    const stored = await this.#store.send(() => this.#store.payload(job.id), true);
+    if (stored !== undefined) await this.#store.timers.remove(job, stored);
+    return this.#startOf(job, stored);
   }
 
   /** Like `add`, in a synchronous transaction. */

@@ -26,6 +26,7 @@ import type {
 import { ANY_VERSION, type Outcome, storable, storableInput } from '../../storage/format/run.ts';
 import type { EventQuery } from '../events/scan.ts';
 import { follow, isCancellable, raceOf } from '../promises/call-promises.ts';
+import { forwardedGetters } from './forwarded-getters.ts';
 
 const CALL_OPTIONS = { cleanup: true } as const;
 const RECEIVE_OPTIONS = { ...CALL_OPTIONS, timeoutMs: true } as const;
@@ -52,6 +53,8 @@ const WITHOUT_OPTIONS = {
   race: rejects(ANY),
 };
 const REQUEST = { reply: rejects(ANY), reject: rejects(ANY) };
+
+const withIsReplaying = /* @__PURE__ */ forwardedGetters('isReplaying');
 
 type Callback = (...parameters: unknown[]) => unknown;
 
@@ -218,11 +221,8 @@ export function scopeOf(id: string, target: ScopeTarget, branch?: Branch): Workf
       REQUEST,
       refuse,
     );
-  const scope: WorkflowScope<unknown> = {
+  const scope: Omit<WorkflowScope<unknown>, 'isReplaying'> = {
     id,
-    get isReplaying() {
-      return target.isReplaying;
-    },
     now: () => target.now(),
     random: () => target.random(),
     patched: (name) => target.patched(name),
@@ -291,7 +291,7 @@ export function scopeOf(id: string, target: ScopeTarget, branch?: Branch): Workf
       return raceOf(promises) as Promise<never>;
     },
   };
-  return guardMethods(scope, WITHOUT_OPTIONS, refuse);
+  return guardMethods(withIsReplaying(scope, target), WITHOUT_OPTIONS, refuse);
 }
 
 function checkMembers(members: unknown): void {

@@ -1,11 +1,11 @@
 import { expect, test, vi } from 'vitest';
 import { simulated } from '../../workflow.fixture.ts';
 
-test('a copy of the argument of a step has its key and its signal', () =>
+test('a copy or a proxy of the argument of a step has its key and its signal', () =>
   simulated(async ({ shared }) => {
     const orders = shared.workflow('orders', (wf) =>
       wf.step('charge', (step) => {
-        const { attempt, ...copy } = step;
+        const { attempt, ...copy } = new Proxy(step, {});
         return { attempt, hasKey: copy.key === step.key, hasSignal: copy.signal instanceof AbortSignal };
       }),
     );

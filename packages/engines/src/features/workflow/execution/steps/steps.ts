@@ -17,6 +17,7 @@ import type { StoredWork } from '../../../../runtime/handlers/work-hooks.ts';
 import { Operation, type OperationCall } from '../../../../runtime/tracing/operation.ts';
 import { clampDuration } from '../../../../runtime/validation/arguments.ts';
 import { type CallEntry, keyOf, stepKeyOf, storable } from '../../storage/format/run.ts';
+import { forwardedGetters } from '../function/forwarded-getters.ts';
 import type { StepRequest, Task } from '../function/function-host.ts';
 import { CheckedChunks } from '../function/outgoing-values.ts';
 import type { RunProgress } from '../function/progress.ts';
@@ -27,9 +28,11 @@ import { eventAfter } from './step-failure.ts';
 import type { Admission, GatedRun, StepGate } from './step-gate.ts';
 import { recordStep } from './step-stats.ts';
 import { StepTransaction, type TransactionRun } from './step-transaction.ts';
-import { StepView } from './step-view.ts';
 
 const STEP = new Operation('workflow.step');
+
+/** A hash and an `AbortController` each cost more than a trivial step, and most steps read neither. */
+const withLazyFields = /* @__PURE__ */ forwardedGetters('key', 'signal');
 
 const RUN_MAX_MS = 900_000;
 /** After a workflow function has returned, its run waits at most this long for a cancelled step to stop. */
@@ -79,7 +82,6 @@ export class StepAttempt implements HandlerRun {
   readonly #startedAt: Instant;
   readonly #reportsBefore: number;
   #interruption: { readonly kind: Interruption; readonly reason: unknown } | undefined;
-  /** Created on demand, because an `AbortController` costs more than a trivial step. */
   #controller: AbortController | undefined;
   #transaction: StepTransaction | undefined;
   /** The timer for `runMaxMs`. Set only while the callback runs. */
@@ -350,7 +352,10 @@ export class StepAttempt implements HandlerRun {
 
   #view(): object {
     const { call, attempt, result } = this.#request;
-    const view = new StepView(this, attempt, call.type === 'step' ? this.#emitter() : undefined);
+    const view = withLazyFields(
+      { attempt, emit: call.type === 'step' ? this.#emitter() : undefined },
+      this as StepAttempt,
+    );
     if (!this.#isCompensation) return view;
     return Object.assign(view, { undoes: this.#undone, result: storable('the result', result) });
   }
