@@ -27,7 +27,9 @@ export interface TransactionRun extends ClaimedRun {
 interface Attempt {
   readonly call: WorkflowCallId;
   readonly deadline: Instant;
-  work(tx: unknown): unknown;
+  /** The application's own function. A wrapper would hide that it is asynchronous, which SQLite must refuse. */
+  readonly work: (tx: unknown, view: object) => unknown;
+  view(): object;
   /** Returns a copy of the callback's result for the journal, or throws if it cannot be stored. */
   checked(result: unknown): unknown;
   entryOf(value: unknown): CallEntry;
@@ -53,12 +55,12 @@ export class StepTransaction {
   async run(): Promise<void> {
     const { definition, store, journal, ttlMs } = this.#run;
     const { env, backend } = definition.context;
-    const { deadline, work, checked, entryOf, interruption } = this.#attempt;
+    const { deadline, work, view, checked, entryOf, interruption } = this.#attempt;
     const { transactions, syncTransactions } = backend;
     if (syncTransactions !== undefined) {
       const reservation = await this.#reserve();
       return syncTransactions.run((tx) => {
-        const result = callSynchronously('the callback of wf.transaction()', work, tx);
+        const result = callSynchronously('the callback of wf.transaction()', work, tx, view());
         const write = reservation.writeOf(entryOf(checked(result)));
         if (!syncTransactions.within(tx).queues.append(store.queue, write)) throw claimLost();
       }, this.#attempt.signal());
@@ -68,7 +70,7 @@ export class StepTransaction {
       throw new EngineError('timed-out', 'no connection became free for the transaction', { reason: 'overloaded' });
     if (interruption() !== undefined) throw interruption()!.reason;
     const attempt = async (tx: unknown, recordsBefore: number): Promise<void> => {
-      const value = checked(await slot.run(async () => awaitOutcome(env, 'the step', await work(tx))));
+      const value = checked(await slot.run(async () => awaitOutcome(env, 'the step', await work(tx, view()))));
       const write = (await this.#reserve()).writeOf(entryOf(value));
       if (await store.port.appendWithin!(tx, store.queue, write, ttlMs)) return;
       if (journal.records === recordsBefore) throw claimLost();

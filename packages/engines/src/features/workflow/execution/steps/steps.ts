@@ -408,7 +408,8 @@ export class StepAttempt implements HandlerRun {
     this.#transaction = new StepTransaction(this.#run, {
       call: this.#request.call,
       deadline: Instant.add(this.#startedAt, this.#runMaxMs),
-      work: (tx) => work(tx, this.#view()),
+      work,
+      view: () => this.#view(),
       checked: (result) => this.#checked(result),
       entryOf: (value) => this.#done(value),
       signal: () => this.signal,
