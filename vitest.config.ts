@@ -20,6 +20,9 @@ const NATIVE_SOURCES = {
   server: { deps: { external: [/\/(packages\/[^/]+\/src|tests\/kernels)\/.*(?<!\.test|\.fixture)\.ts$/] } },
 };
 
+/** Vitest does not follow the imports of a file that Node.js loads, so it would find no test that an edit affects. */
+const selectsByImports = process.argv.some((argument) => /^(related|--changed(=.*)?)$/.test(argument));
+
 /** Unit tests are CPU-bound. Many of the others mostly wait, so they get more workers than there are cores. */
 const WORKERS: Record<Tier, number> = { unit: 2, integration: 3, long: 3 };
 
@@ -54,7 +57,7 @@ export default defineConfig(({ mode }) => {
     testTimeout,
     hookTimeout: 120_000,
     env: { QUORATE_TEST_TIER: slowest },
-    ...NATIVE_SOURCES,
+    ...(selectsByImports ? {} : NATIVE_SOURCES),
   });
 
   return {
