@@ -172,3 +172,15 @@ test('the gauge never goes negative after a reset', async () => {
 test('refuses a value that is not a registry', () => {
   expect(() => measureOperations(undefined as never)).toThrow('a prom-client registry');
 });
+
+test('a failed run moves the series that the alert of the manual selects', async () => {
+  const registry = new Registry();
+  using _ = measureOperations(registry);
+  await using shared = memory({ onWarning() {} });
+  const orders = shared.workflow('orders', () => Promise.reject(new Error('out of stock')));
+  orders.work();
+  await orders.start('1');
+  await expect(orders.result('1')).rejects.toThrow('out of stock');
+  const series = 'seconds_count{engine="memory",operation="workflow.end",name="orders",outcome="failed"} 1';
+  await expect.poll(() => registry.metrics(), { timeout: 10_000 }).toContain(series);
+});
