@@ -1,13 +1,33 @@
 /** Turns the result or the error of an attempt into the outcome to store. */
 
 import { reasonOf } from '@quorate/patterns/base';
-import type { QueueOutcome } from '../../../ports/queue-store.ts';
+import type { ClaimedQueueJob, QueueOutcome } from '../../../ports/queue-store.ts';
+import type { Context } from '../../../runtime/context.ts';
 import { EngineError, truncate } from '../../../runtime/errors/engine-error.ts';
 import { errorDetailsOf } from '../../../runtime/errors/error-details.ts';
 import { decideRetry } from '../../../runtime/errors/retry-decision.ts';
 import { guardedDelay } from '../../../runtime/handlers/listeners.ts';
+import type { StoredWork } from '../../../runtime/handlers/work-hooks.ts';
 import { awaitCodec } from '../../../runtime/values/await-codec.ts';
-import type { Attempt, WorkerConfig } from './attempt.ts';
+import type { JobHistory } from '../history.ts';
+import type { WorkSettings } from '../options.ts';
+
+/** The part of an attempt that decides its outcome. */
+interface Attempt<Tx> {
+  readonly config: {
+    readonly context: Context<Tx>;
+    readonly name: string;
+    readonly handler: { readonly kind: string };
+    readonly settings: WorkSettings;
+  };
+  readonly id: string;
+  readonly job: ClaimedQueueJob;
+  readonly attemptsMax: number;
+  readonly history: JobHistory;
+  error: unknown;
+  describe(): StoredWork;
+  resultText(result: unknown): string | undefined;
+}
 
 const ERROR_MAX_LENGTH = 2000;
 
@@ -64,7 +84,11 @@ function deadLetter<Tx>(attempt: Attempt<Tx>, error: string, thrown?: unknown): 
   return { kind: 'fail', error: context.values.encodeText(error) };
 }
 
-function retryDelayOf<Tx>({ context, name, settings }: WorkerConfig<Tx>, failures: number, error: unknown): number {
+function retryDelayOf<Tx>(
+  { context, name, settings }: Attempt<Tx>['config'],
+  failures: number,
+  error: unknown,
+): number {
   const { retryDelayMs, defaultDelayMs } = settings;
   const delayMs = guardedDelay(context.warnings, 'QUORATE_QUEUE', `queue ${name}`, retryDelayMs, defaultDelayMs);
   return delayMs(failures, error);
