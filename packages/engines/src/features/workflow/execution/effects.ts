@@ -7,6 +7,7 @@ import type { Children, ParentRun } from './children/children.ts';
 import { cancellationOf, type Defect, type FunctionHost } from './function/function-host.ts';
 import { recordKept, spawnsLast } from './function/kept-calls.ts';
 import type { Journal } from './journal/journal.ts';
+import type { PendingWork } from './pending-work.ts';
 import { StepAttempt, type StepRun } from './steps/steps.ts';
 
 export type Effect = WorkflowEffect<ErrorDetails>;
@@ -16,6 +17,7 @@ export interface ExecutingRun extends StepRun, ParentRun {
   readonly journal: Journal;
   readonly host: FunctionHost;
   readonly children: Children;
+  readonly work: PendingWork;
   /** Reports a defect, and returns the outcome that makes the run stuck. */
   stuck(defect: Defect): QueueOutcome;
 }

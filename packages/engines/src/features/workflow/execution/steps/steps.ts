@@ -23,7 +23,6 @@ import { CheckedChunks } from '../function/outgoing-values.ts';
 import type { RunProgress } from '../function/progress.ts';
 import type { Journal } from '../journal/journal.ts';
 import type { OutputWriter } from '../output/writer.ts';
-import type { PendingWork } from '../pending-work.ts';
 import { eventAfter } from './step-failure.ts';
 import type { Admission, GatedRun, StepGate } from './step-gate.ts';
 import { recordStep } from './step-stats.ts';
@@ -45,7 +44,10 @@ export interface StepRun extends GatedRun, TransactionRun {
   readonly gate: StepGate;
   readonly output: OutputWriter;
   readonly progress: RunProgress;
-  readonly work: PendingWork;
+  readonly work: {
+    addStep(step: StepAttempt): void;
+    endStep(step: StepAttempt, failure?: { readonly error: unknown }): void;
+  };
   /**
    * Returns the writer of the run's output. If this claim has no writer yet, it creates one only if `isNeeded` is set.
    */
