@@ -2,7 +2,7 @@
  * The response to a claim includes the length and the last record of the run's journal and inbox. `ListsAtClaim` serves
  * the first read of each list from that response if it can, which saves a request.
  */
-import type { ClaimedLists, JournalRead } from '../../../../ports/journal-store.ts';
+import type { ClaimedLists } from '../../../../ports/journal-store.ts';
 import type { Context } from '../../../../runtime/context.ts';
 import type { HeldJob } from '../../../queue/worker/attempt.ts';
 import type { Records } from '../../storage/run-batches.ts';
@@ -55,7 +55,7 @@ export class ListsAtClaim {
     return { records: [end.last], isComplete: true, isWithoutKeyJobs };
   }
 
-  #has(list: JournalRead['list']): boolean {
+  #has(list: 'journal' | 'inbox'): boolean {
     if (this.#lists === undefined || this.#isTaken[list]) return false;
     return list === 'journal' || this.#now - this.#claim.receivedAt <= WAIT_MAX_MS;
   }
