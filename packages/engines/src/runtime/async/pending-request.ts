@@ -2,18 +2,39 @@
  * One object for everything that a caller wraps around a request: the slot of a limiter, the timeout and the retries.
  * As separate functions, each of them would add closures and promises to every request.
  */
-import type { Env } from '@quorate/env';
+import type { TimeEnv } from '@quorate/env/async';
 import { Instant } from '@quorate/patterns/base';
 import { EngineError } from '../errors/engine-error.ts';
-import type { ConcurrencyLimiter, RunOptions, SentRequest } from '../limiter/concurrency-limiter.ts';
-import type { Permit } from '../limiter/permit.ts';
+import type { Permit, PermitOptions } from '../limiter/permit.ts';
 import { type RetryOptions, retry } from './retry.ts';
 
-type RequestEnv = Pick<Env, 'clock' | 'timers' | 'random'>;
+export interface RunOptions extends PermitOptions {
+  /** Describes the request in an error message. */
+  readonly what?: string | undefined;
+  /** The request is shed only if the backend has been silent for this long while it waited. Default 0. */
+  readonly shedAfterMs?: number;
+}
+
+/** The state of a limiter at the time when it admitted a request. */
+export interface SentRequest {
+  readonly at: number;
+  readonly responses: number;
+  readonly timeoutRounds: number;
+}
+
+/** What a request needs from a `ConcurrencyLimiter`. */
+export interface RequestLimiter {
+  readonly parent: RequestLimiter | undefined;
+  enter(options: PermitOptions): Permit;
+  /** Throws unless the request of a decided permit may be sent. Pass the result to `succeeded` or `failed`. */
+  admit(permit: Permit, options: RunOptions): SentRequest;
+  succeeded(sent: SentRequest): void;
+  failed(sent: SentRequest, error: unknown): void;
+}
 
 export interface RequestOptions extends RunOptions {
   /** Each attempt waits for a slot of this limiter, and reports its result to it. */
-  readonly limiter?: ConcurrencyLimiter | undefined;
+  readonly limiter?: RequestLimiter | undefined;
   /** The timeout of one attempt. It starts once the limiter has admitted it, and does not cancel it. Default: none. */
   readonly timeoutMs?: number | undefined;
   /** Explains a timeout for which the server is not to blame. */
@@ -27,7 +48,7 @@ const PAUSED_MS = 1000;
 const NO_RESPONSE = 'the server is not responding, or the client has no free connection';
 
 /** A suffix for the message of a timeout that fired long after its `deadline`. The server may not be at fault. */
-export function pauseNote(env: RequestEnv, deadline: Instant): string {
+export function pauseNote(env: TimeEnv, deadline: Instant): string {
   return env.clock.monotonic() - deadline > PAUSED_MS ? '; this process was paused during that time' : '';
 }
 
@@ -35,13 +56,13 @@ export function pauseNote(env: RequestEnv, deadline: Instant): string {
  * Calls `send` within the limits of `options`. A timeout rejects with `timed-out` and the outcome `unknown`. If the
  * limiter never admits the request, it rejects with a signal's reason, or with `timed-out` and `not-applied`.
  */
-export function sendRequest<T>(env: RequestEnv, options: RequestOptions, send: () => Promise<T>): Promise<T> {
+export function sendRequest<T>(env: TimeEnv, options: RequestOptions, send: () => Promise<T>): Promise<T> {
   return new Promise((resolve, reject) => new PendingRequest(env, options, send, resolve, reject).start());
 }
 
 /** The request behind {@link sendRequest}, for a caller that needs no promise. It calls one callback, once. */
 export class PendingRequest<T> {
-  readonly #env: RequestEnv;
+  readonly #env: TimeEnv;
   readonly #options: RequestOptions;
   readonly #send: () => Promise<T>;
   readonly #resolve: (value: T) => void;
@@ -52,7 +73,7 @@ export class PendingRequest<T> {
   #isOver = false;
 
   constructor(
-    env: RequestEnv,
+    env: TimeEnv,
     options: RequestOptions,
     send: () => Promise<T>,
     resolve: (value: T) => void,

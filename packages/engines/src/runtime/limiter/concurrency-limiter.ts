@@ -7,7 +7,7 @@
  * resumes from its own promise, and therefore in its own async context.
  */
 import { type ConcurrencyLimit, Gate } from '@quorate/patterns/resilience';
-import { sendRequest } from '../async/pending-request.ts';
+import { type RequestLimiter, type RunOptions, type SentRequest, sendRequest } from '../async/pending-request.ts';
 import type { EngineEnv } from '../async/time.ts';
 import { isOutage } from '../errors/classify.ts';
 import { EngineError } from '../errors/engine-error.ts';
@@ -31,21 +31,7 @@ export interface LimiterOptions {
   readonly parent?: ConcurrencyLimiter | undefined;
 }
 
-export interface RunOptions extends PermitOptions {
-  /** Describes the request in an error message. */
-  readonly what?: string | undefined;
-  /** The request is shed only if the backend has been silent for this long while it waited. Default 0. */
-  readonly shedAfterMs?: number;
-}
-
-/** The state of a limiter at the time when it admitted a request. */
-export interface SentRequest {
-  readonly at: number;
-  readonly responses: number;
-  readonly timeoutRounds: number;
-}
-
-export class ConcurrencyLimiter {
+export class ConcurrencyLimiter implements RequestLimiter {
   readonly #options: LimiterOptions;
   readonly #source: { readonly env: EngineEnv; readonly gate: Gate; respondedAt: number };
   #responses = 0;
@@ -105,7 +91,6 @@ export class ConcurrencyLimiter {
     return sendRequest(this.#source.env, { ...options, limiter: this }, request);
   }
 
-  /** Throws unless the request of a decided permit may be sent. Pass the result to `succeeded` or `failed`. */
   admit(permit: Permit, options: RunOptions): SentRequest {
     if (permit.decided !== undefined) this.#checkAdmitted(permit, options);
     const at = this.#source.env.clock.monotonic();

@@ -1,6 +1,6 @@
+import type { TimeEnv } from '@quorate/env/async';
 import { Instant, offAbort, onAbort } from '@quorate/patterns/base';
 import { type Gate, GateWaiter } from '@quorate/patterns/resilience';
-import type { EngineEnv } from '../async/time.ts';
 
 export interface PermitOptions {
   /** The index of the queue to wait in. Default 0. */
@@ -15,7 +15,7 @@ export interface PermitOptions {
 
 /** What a permit needs from its limiter. */
 export interface PermitSource {
-  readonly env: EngineEnv;
+  readonly env: TimeEnv;
   readonly gate: Gate;
   /** When the last response arrived, by the monotonic clock. */
   readonly respondedAt: number;
