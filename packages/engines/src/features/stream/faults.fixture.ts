@@ -175,7 +175,7 @@ class Run {
       const to = position - this.#dice.below(events + 1) + 1;
       const former = this.#applied.replay.map(({ epoch }) => epoch);
       try {
-        await stream.seek('replay', to);
+        await stream.seek('replay', to, { skipUnhandled: true });
       } catch (error) {
         if ((error as { reason?: string }).reason === 'trimmed') continue;
         throw error;
