@@ -10,7 +10,7 @@ import type { Values } from '../../runtime/values/values.ts';
 import { ActiveSagas } from './active-sagas.ts';
 import { reportFailure } from './failure-report.ts';
 import type { HeldSlot } from './held-slot.ts';
-import { type BegunEntry, type Claim, encode, stepKeyPrefixOf } from './journal.ts';
+import { type BegunEntry, type Claim, decode, encode, stepKeyPrefixOf } from './journal.ts';
 import { describeStep, planFor } from './plan.ts';
 import { type SagaResult, storeResult, storeStuck } from './results.ts';
 import { retain } from './retention.ts';
@@ -20,30 +20,36 @@ import type { StepFindings } from './step-attempt.ts';
 
 const DELAY_MAX_MS = 300_000;
 
-/**
- * Returns undefined if the saga does not belong to this slot, or no longer does.
- *
- * @param inherited The claim in the `open` record, if the saga was left behind by an earlier holder of the slot.
- */
+/** How a saga has come to this slot, if its runner knows more than the journal tells. */
+export interface Arrival<I> {
+  /** The claim in the `open` record, if the saga was left behind by an earlier holder of the slot. */
+  readonly inherited?: Claim;
+  /** The only entry of a journal that this slot has just created, which need not be read. */
+  readonly created?: BegunEntry<I> | undefined;
+}
+
+/** Returns undefined if the saga does not belong to this slot, or no longer does. */
 export function execute<Tx, I, R>(
   slot: HeldSlot<Tx, I, R>,
   id: string,
-  inherited?: Claim,
+  arrival: Arrival<I> = {},
 ): Promise<SagaResult<R> | undefined> {
   const findings: StepFindings = { onceKeys: new Set() };
-  return slot.definition.context.state(ActiveSagas).during(findings, () => runToEnd(slot, id, inherited, findings));
+  return slot.definition.context.state(ActiveSagas).during(findings, () => runToEnd(slot, id, arrival, findings));
 }
 
 async function runToEnd<Tx, I, R>(
   slot: HeldSlot<Tx, I, R>,
   id: string,
-  inherited: Claim | undefined,
+  { inherited, created }: Arrival<I>,
   findings: StepFindings,
 ): Promise<SagaResult<R> | undefined> {
   const { definition, journal } = slot;
   const { keys, reporter } = definition;
   const log = keys.log(id);
-  const entries = await journal.read(log);
+  const { values } = definition.context;
+  // Steps receive the stored copy of the input, as they would after a crash.
+  const entries = created ? [decode<SagaRecord<I, R>>(values, encode(values, created))] : await journal.read(log);
   if (!(await isOurs(slot, id, entries, inherited))) {
     await journal.delete(keys.open(slot.number, id));
     return undefined;

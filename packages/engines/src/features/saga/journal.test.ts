@@ -12,3 +12,12 @@ test('each step runs once if a proxy sends every write twice and returns the sec
     expect(run).toHaveBeenCalledTimes(2);
     expect(await shared.openSagas()).toEqual([]);
   }, 60_000));
+
+test('a new saga does not read back its journal, and deletes its open record with one request', () =>
+  simulated(async (shared, _env, { logs, records }) => {
+    const [read, put] = [vi.spyOn(logs, 'read'), vi.spyOn(records, 'put')];
+    await shared.sagas('orders', [{ name: 'pay', run: () => 1 }]).run('7', 0);
+    const deletions = put.mock.calls.filter(([, value]) => value === undefined);
+    expect({ reads: read.mock.calls.length, deletions: deletions.length }).toEqual({ reads: 1, deletions: 1 });
+    expect(await shared.openSagas()).toEqual([]);
+  }, 60_000));

@@ -1,8 +1,10 @@
 /**
  * The stored form of sagas, and the writes of the process that runs them. The property names are part of the format.
  */
+import { LruMap } from '@quorate/patterns/resilience';
 import type { SagaLog, SagaRecord } from '@quorate/patterns/transactions';
 import type { StoredRecord } from '../../ports/backend.ts';
+import type { PutResult } from '../../ports/put-result.ts';
 import { sendRequest } from '../../runtime/async/pending-request.ts';
 import { retry } from '../../runtime/async/retry.ts';
 import type { Context } from '../../runtime/context.ts';
@@ -55,6 +57,7 @@ export const stepKeyPrefixOf = (log: string, { token }: BegunEntry<unknown>): st
 const RETRY_MS = 100;
 const TIMEOUT_MAX_MS = 5 * REQUEST_TIMEOUT_MS;
 const ENTRIES_PER_READ = 200;
+const REVISIONS_MAX = 10_000;
 
 /** The fields of entries and records that contain data of the application, or would confirm a guess about it. */
 const VALUE_FIELDS = ['input', 'inputDigest', 'result', 'results', 'why', 'errorDetails'];
@@ -118,6 +121,8 @@ export class SagaJournal<Tx, I, R> implements SagaLog<I, R> {
   readonly #context: Context<Tx>;
   readonly #lease: LockHandle<Tx>;
   readonly #limiter: ConcurrencyLimiter;
+  /** The revisions of the `open` records that this journal has written, so that one request can delete each. */
+  readonly #revisions = new LruMap<bigint>(REVISIONS_MAX);
 
   constructor(context: Context<Tx>, lease: LockHandle<Tx>, limiter: ConcurrencyLimiter) {
     this.#context = context;
@@ -170,9 +175,13 @@ export class SagaJournal<Tx, I, R> implements SagaLog<I, R> {
 
   /** Returns false if the record exists. */
   async create(key: string, value: object): Promise<boolean> {
+    return (await this.#insert(key, value)).stored;
+  }
+
+  #insert(key: string, value: object): Promise<PutResult> {
     const { records } = this.#context.backend;
     const bytes = encode(this.#context.values, value);
-    return (await this.#request(`writing ${key}`, () => records.put(key, bytes, 0n, this.#lease), bytes.length)).stored;
+    return this.#request(`writing ${key}`, () => records.put(key, bytes, 0n, this.#lease), bytes.length);
   }
 
   /**
@@ -181,7 +190,9 @@ export class SagaJournal<Tx, I, R> implements SagaLog<I, R> {
    */
   async delete(key: string): Promise<void> {
     const { records } = this.#context.backend;
-    for (let revision = 0n; ;) {
+    let revision = this.#revisions.get(key) ?? 0n;
+    this.#revisions.delete(key);
+    for (;;) {
       const result = await this.#request(`removing ${key}`, () => records.put(key, undefined, revision, this.#lease));
       if (result.stored || result.revision === 0n) return;
       revision = result.revision;
@@ -191,7 +202,9 @@ export class SagaJournal<Tx, I, R> implements SagaLog<I, R> {
   /** Writes the `open` record of a saga. If there is one already, returns its claim. */
   async claim(openKey: string): Promise<Claim> {
     const claim = { by: randomId(this.#context.env) };
-    return (await this.create(openKey, claim)) ? claim : ((await this.get<Claim>(openKey)) ?? claim);
+    const { stored, revision } = await this.#insert(openKey, claim);
+    this.#revisions.set(openKey, revision);
+    return stored ? claim : ((await this.get<Claim>(openKey)) ?? claim);
   }
 
   /**

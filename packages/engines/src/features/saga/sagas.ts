@@ -278,8 +278,8 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     if (earlier !== undefined) return earlier.digest === digest ? earlier.result : undefined;
     const createAndRun = async (worker: SagaWorker<Tx, I, R>): Promise<SagaResult<R> | undefined> => {
       // `create` waits for a saga with this id that is running in the slot.
-      const isNew = await orAborted(worker.create(id, start), this.#context.shutdown.closed);
-      return isNew ? this.#runIn(worker, id) : undefined;
+      const created = await orAborted(worker.create(id, start), this.#context.shutdown.closed);
+      return created && this.#runIn(worker, id, created);
     };
     const result = this.#slots
       .withWorker(createAndRun)
@@ -292,8 +292,8 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
   }
 
   /** The caller stops waiting when `close()` has finished, because a step may ignore its signal. */
-  #runIn(worker: SagaWorker<Tx, I, R>, id: string): Promise<SagaResult<R> | undefined> {
-    return orAborted(worker.run(id), this.#context.shutdown.closed);
+  #runIn(worker: SagaWorker<Tx, I, R>, id: string, created?: BegunEntry<I>): Promise<SagaResult<R> | undefined> {
+    return orAborted(worker.run(id, created), this.#context.shutdown.closed);
   }
 }
 

@@ -29,7 +29,7 @@ export class SagaWorker<Tx, I, R> implements HeldSlot<Tx, I, R> {
   readonly journal: SagaJournal<Tx, I, R>;
   readonly #executions = new Map<string, Execution<R>>();
   /** Sagas that are being started or resumed. Their `open` record precedes the journal entry, but is not obsolete. */
-  readonly #opening = new Map<string, Promise<boolean>>();
+  readonly #opening = new Map<string, Promise<unknown>>();
   readonly #users = new Set<Promise<unknown>>();
 
   constructor(definition: SagaDefinition<Tx, I, R>, number: number, lease: LockHandle<Tx>) {
@@ -67,8 +67,8 @@ export class SagaWorker<Tx, I, R> implements HeldSlot<Tx, I, R> {
     await this.release();
   }
 
-  /** Records a new saga. Returns false if one with this id exists. */
-  create(id: string, start: SagaStart<I>): Promise<boolean> {
+  /** Records a new saga. Returns its first entry, or undefined if a saga with this id exists. */
+  create(id: string, start: SagaStart<I>): Promise<BegunEntry<I> | undefined> {
     return this.#open(id, () => this.#create(id, start));
   }
 
@@ -77,9 +77,9 @@ export class SagaWorker<Tx, I, R> implements HeldSlot<Tx, I, R> {
     return this.#open(id, () => this.journal.reopen(this.#openKey(id), resume));
   }
 
-  /** Runs a saga to its end. Returns undefined if it no longer belongs to this slot. */
-  run(id: string): Execution<R> {
-    return this.#join(id, () => execute(this, id));
+  /** Runs a saga to its end. Returns undefined if it no longer belongs to this slot. `created` is from `create`. */
+  run(id: string, created?: BegunEntry<I>): Execution<R> {
+    return this.#join(id, () => execute(this, id, { created }));
   }
 
   /** Resumes the sagas of this slot that are not running. `onError` receives those that cannot continue. */
@@ -91,7 +91,7 @@ export class SagaWorker<Tx, I, R> implements HeldSlot<Tx, I, R> {
         if (this.isStopping) return;
         // A saga that this process is just starting runs in the async context of its caller.
         let hasCaller = false;
-        while (!hasCaller && this.#opening.has(id)) hasCaller = await this.#opening.get(id)!.catch(() => false);
+        while (!hasCaller && this.#opening.has(id)) hasCaller = await this.#opening.get(id)!.then(Boolean, () => false);
         if (hasCaller || this.#executions.has(id)) continue;
         const ended = new AbortController();
         const execution = this.#join(id, () => this.#resume(id)).catch((error: unknown) => onError(id, error));
@@ -106,11 +106,11 @@ export class SagaWorker<Tx, I, R> implements HeldSlot<Tx, I, R> {
   async #resume(id: string): Execution<R> {
     // The record may have been deleted since it was listed.
     const claim = await this.journal.get<Claim>(this.#openKey(id));
-    return claim && execute(this, id, claim);
+    return claim && execute(this, id, { inherited: claim });
   }
 
   /** Calls `open` when nothing else in this slot concerns the saga. */
-  async #open(id: string, open: () => Promise<boolean>): Promise<boolean> {
+  async #open<T>(id: string, open: () => Promise<T>): Promise<T> {
     const other = (): Promise<unknown> | undefined => this.#executions.get(id) ?? this.#opening.get(id);
     while (other() !== undefined) await other()!.catch(() => {});
     const opening = open().finally(() => this.#opening.delete(id));
@@ -118,12 +118,12 @@ export class SagaWorker<Tx, I, R> implements HeldSlot<Tx, I, R> {
     return opening;
   }
 
-  async #create(id: string, start: SagaStart<I>): Promise<boolean> {
+  async #create(id: string, start: SagaStart<I>): Promise<BegunEntry<I> | undefined> {
     const { journal } = this;
     const { context, keys, current, warnAfterMs, limiter } = this.definition;
     const { env, backend } = context;
     const log = keys.log(id);
-    if ((await limiter.run(() => withTimeouts(env, backend.logs).read(log, 0n, 1))).length > 0) return false;
+    if ((await limiter.run(() => withTimeouts(env, backend.logs).read(log, 0n, 1))).length > 0) return undefined;
     // The `open` record comes first, so that every saga with a journal can be found after a crash.
     const { by = randomId(env) } = await journal.claim(this.#openKey(id));
     const begun: BegunEntry<I> = {
@@ -140,7 +140,7 @@ export class SagaWorker<Tx, I, R> implements HeldSlot<Tx, I, R> {
     const hasEnded = isAppended && (await journal.get(keys.ended(id))) !== undefined;
     if (hasEnded) await journal.deleteLog(log);
     if (!isAppended || hasEnded) await journal.delete(this.#openKey(id));
-    return isAppended && !hasEnded;
+    return isAppended && !hasEnded ? begun : undefined;
   }
 
   #join(id: string, start: () => Execution<R>): Execution<R> {
