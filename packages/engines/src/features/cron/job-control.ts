@@ -24,22 +24,24 @@ export interface ControlledJob {
 /** Requests an extra run. Returns false if the job is running. */
 export async function requestExtraRun(job: ControlledJob): Promise<boolean> {
   const now = await job.store.now();
-  await failAbandonedRun(job, now);
+  const seen = await job.store.read();
+  await failAbandonedRun(job, seen.record, now);
   let requested: StoredRun | undefined;
-  await job.store.update((found) => {
+  const request = (found: JobRecord | undefined): JobRecord | undefined => {
     const record = job.resolve(found, now);
     // If a write was sent twice, the second copy reports a conflict although the first has taken effect.
     if (requested !== undefined && hasStartedSince(record, requested)) return found;
     const updated = requestRun(record, job.rules, now);
     requested = updated === record ? undefined : updated.runs.at(-1);
     return updated;
-  });
+  };
+  // The check for an abandoned run may have changed a paused job.
+  await job.store.update(request, undefined, seen.record?.isPaused === true ? undefined : seen);
   return requested !== undefined;
 }
 
 /** No instance takes over a paused job, so a run whose process has crashed would appear to be running forever. */
-async function failAbandonedRun(job: ControlledJob, now: number): Promise<void> {
-  const { record } = await job.store.read();
+async function failAbandonedRun(job: ControlledJob, record: JobRecord | undefined, now: number): Promise<void> {
   if (record?.isPaused !== true || record.runs.at(-1)?.outcome !== 'running' || job.isRunningHere) return;
   const held = await job.lock.tryAcquire();
   if (held === undefined) return;

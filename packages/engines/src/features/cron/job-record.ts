@@ -172,7 +172,7 @@ export function requestRun(found: JobRecord, rules: JobRules, now: number): JobR
   // Times far in the future come from a wrong clock.
   const used = times.filter((at) => at < now + LATE_MS);
   const unused = Math.floor(Math.max(now, Math.max(...used) + 1));
-  const scheduledAt = calendar.last(unused) === unused ? unused + 1 : unused;
+  const scheduledAt = calendar.next(unused - 1) === unused ? unused + 1 : unused;
   const run: StoredRun = { scheduledAt, attempts: 0, outcome: 'retrying', ...due };
   return { ...record, askedUntil: scheduledAt, runs: [...record.runs, run].slice(-historyMax) };
 }

@@ -11,7 +11,6 @@
  * A failed request also leads to `sleeping`, with a backoff. Only sleeps and failures lead to `stopped`.
  */
 
-import type { Instant } from '@quorate/patterns/base';
 import type { DueAnswer } from '../../ports/due-work.ts';
 import { sleepUnlessAborted } from '../../runtime/async/time.ts';
 import { isTransient } from '../../runtime/errors/classify.ts';
@@ -34,7 +33,7 @@ import {
   withResult,
 } from './job-record.ts';
 import type { Snapshot } from './job-store.ts';
-import { type ClaimedRun, claimRun, recordResult, type ServerTime } from './job-writes.ts';
+import { type ClaimedRun, claimRun, isFresh, type Recent, recordResult, type ServerTime } from './job-writes.ts';
 
 /** The record is read this long before a run, which also makes the pool open its connections. */
 const PREFETCH_MS = 1000;
@@ -47,12 +46,6 @@ const RECHECK_MIN_MS = 1000;
 const RECHECK_MAX_MS = 10_000;
 /** The time allowed after an outage for another instance's request to time out and for its client to reconnect. */
 const RECONNECT_MS = 8000;
-
-/** The record, read shortly before the job is due. */
-interface Prefetched {
-  readonly snapshot: Snapshot;
-  readonly at: Instant;
-}
 
 /** What a pass through the states inherits from the consecutive passes that failed before it. */
 interface Failures {
@@ -80,10 +73,10 @@ interface Due extends ServerTime {
 }
 
 type State<Tx> =
-  | { readonly kind: 'sleeping'; readonly ms: number; readonly failures: Failures; readonly prefetched?: Prefetched }
+  | { readonly kind: 'sleeping'; readonly ms: number; readonly failures: Failures; readonly prefetched?: Recent }
   /** Sleeping until the server's time is `until`, unless the record changes. */
   | { readonly kind: 'idle'; readonly until: number; readonly revision: bigint }
-  | { readonly kind: 'checking'; readonly pass: Pass; readonly prefetched: Prefetched | undefined }
+  | { readonly kind: 'checking'; readonly pass: Pass; readonly prefetched: Recent | undefined }
   /** Waiting for a `concurrentMax` slot, then acquiring the lease and writing the claim. */
   | { readonly kind: 'claiming'; readonly pass: Pass; readonly due: Due }
   | ({ readonly kind: 'running'; readonly claimed: ClaimedRun } & Holding<Tx>)
@@ -92,6 +85,7 @@ type State<Tx> =
       readonly run: StoredRun;
       readonly result: AttemptResult;
       readonly endedAt: number;
+      readonly written: Recent;
     } & Holding<Tx>)
   | { readonly kind: 'stopped' };
 
@@ -172,7 +166,7 @@ export class JobScheduler<Tx> {
     return this.#startPass(NO_FAILURES);
   }
 
-  #startPass(failures: Failures, prefetched?: Prefetched): State<Tx> {
+  #startPass(failures: Failures, prefetched?: Recent): State<Tx> {
     if (this.#job.isStopping) return { kind: 'stopped' };
     this.#wake = new AbortController();
     const queuedSince = this.#job.context.env.clock.monotonic() - failures.queuedMs;
@@ -187,15 +181,14 @@ export class JobScheduler<Tx> {
     }
   }
 
-  async #readSchedule(pass: Pass, earlier: Prefetched | undefined): Promise<State<Tx>> {
+  async #readSchedule(pass: Pass, earlier: Recent | undefined): Promise<State<Tx>> {
     const job = this.#job;
     if (!job.mayStart) return sleeping(POLL_MS);
     const { rules, store } = job;
     const { clock } = job.context.env;
     const now = await store.now();
     const at = clock.monotonic();
-    const isFresh = earlier !== undefined && at - earlier.at < 3 * PREFETCH_MS;
-    const read = isFresh ? earlier : { snapshot: await store.read(), at };
+    const read = isFresh(earlier, at) ? earlier : { snapshot: await store.read(), at };
     const { snapshot } = read;
     const { record } = snapshot;
     if (record === undefined) {
@@ -294,7 +287,7 @@ export class JobScheduler<Tx> {
 
   async #runHandler({ pass, held, slot, claimed }: In<Tx, 'running'>): Promise<State<Tx>> {
     const job = this.#job;
-    const { run, exhausted, previous, time } = claimed;
+    const { run, exhausted, previous, time, written } = claimed;
     if (exhausted !== undefined) job.reporter.exhausted(exhausted);
     if (previous !== undefined) job.reporter.restarting(previous);
     const isAtLeastOnce = job.rules.attemptsMax > 1;
@@ -305,19 +298,19 @@ export class JobScheduler<Tx> {
       return sleeping(0);
     }
     const endedAt = time.now + job.context.env.clock.monotonic() - time.at;
-    return { kind: 'recording', pass, held, slot, run, result, endedAt };
+    return { kind: 'recording', pass, held, slot, run, result, endedAt, written };
   }
 
-  async #record({ pass, held, slot, run, result, endedAt }: In<Tx, 'recording'>): Promise<State<Tx>> {
+  async #record({ pass, held, slot, run, result, endedAt, written }: In<Tx, 'recording'>): Promise<State<Tx>> {
     const job = this.#job;
     const reportFailure = (): void => {
       if (result.kind === 'failed')
         job.reporter.error(result.error, withResult(run, result, endedAt, job.rules.attemptsMax));
     };
-    const next = await recordResult(job, held.token, result, endedAt)
+    const next = await recordResult(job, held.token, result, endedAt, written)
       .finally(reportFailure)
       .then(
-        () => sleeping(0),
+        (prefetched) => ({ ...sleeping(0), ...(prefetched && { prefetched }) }),
         (error: unknown) => this.#failed(error, pass, true),
       );
     await this.#release(held, slot);

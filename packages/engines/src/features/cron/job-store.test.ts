@@ -18,3 +18,24 @@ test('an empty record is not listed as a job', () =>
     await using _job = await shared.cron('report', { everyMs: 1e10 }, () => {});
     expect(await shared.cronJobs()).toMatchObject([{ name: 'report', runs: [] }]);
   }));
+
+test('a short run reads the record only before it is due', () =>
+  simulated(async (shared, env, { records }) => {
+    const run = vi.fn();
+    await using _job = await shared.cron('tick', { everyMs: 10_000 }, run);
+    while (run.mock.calls.length === 0) await sleep(env, 100);
+    await sleep(env, 1000);
+    const get = vi.spyOn(records, 'get');
+    await sleep(env, 50_000);
+    expect({ runs: run.mock.calls.length - 1, reads: get.mock.calls.length }).toEqual({ runs: 5, reads: 5 });
+  }));
+
+test('the result of a short run keeps a pause that was set during the run', () =>
+  simulated(async (shared, env) => {
+    const run = vi.fn(() => sleep(env, 1000));
+    await using job = await shared.cron('tick', { everyMs: 10_000 }, run);
+    while (run.mock.calls.length === 0) await sleep(env, 100);
+    await job.pause();
+    await sleep(env, 60_000);
+    expect(await job.history()).toMatchObject([{ outcome: 'done' }]);
+  }));

@@ -50,17 +50,18 @@ export class JobStore {
   }
 
   /**
-   * Applies `update` with compare-and-set, repeating it after a conflict.
+   * Applies `update` with compare-and-set, repeating it after a conflict. Returns the record as it was then.
    *
    * @param cached An earlier read, which saves a request. It is trusted only if the write confirms its revision.
    */
-  async update(update: Update, fence?: Fence, cached?: Snapshot): Promise<void> {
+  async update(update: Update, fence?: Fence, cached?: Snapshot): Promise<Snapshot> {
     for (let snapshot = cached ?? (await this.read()); ; snapshot = await this.read()) {
       const { record, revision } = snapshot;
       const updated = update(record);
       if (updated !== undefined && updated !== record) {
-        if (await this.#write(updated, revision, fence)) return;
-      } else if (snapshot !== cached) return;
+        const written = await this.#write(updated, revision, fence);
+        if (written !== undefined) return written;
+      } else if (snapshot !== cached) return snapshot;
     }
   }
 
@@ -77,13 +78,17 @@ export class JobStore {
       .run(call, { what: `cron job ${this.#name}`, shedAfterMs: this.#timeoutMs });
   }
 
-  /** If the record is too large for the backend, drops the older half of its history. Otherwise it would never run. */
-  async #write(record: JobRecord, revision: bigint, fence: Fence | undefined): Promise<boolean> {
+  /**
+   * Returns undefined after a conflict. If the record is too large for the backend, drops the older half of its history.
+   * Otherwise it would never run.
+   */
+  async #write(record: JobRecord, revision: bigint, fence: Fence | undefined): Promise<Snapshot | undefined> {
     const { env } = this.#context;
     const bytes = encodeRecord(this.#context.values, record);
     try {
       const put = () => this.#records.put(JOB_PREFIX + this.#name, bytes, revision, fence);
-      return (await this.#request('writing', put)).stored;
+      const result = await this.#request('writing', put);
+      return result.stored ? { record, revision: result.revision } : undefined;
     } catch (error) {
       if (!isTooLarge(error, bytes.length) || bytes.length < LARGE_BYTES || record.runs.length < 2) throw error;
       const shorter = { ...record, runs: record.runs.slice(Math.floor(record.runs.length / 2)) };

@@ -7,7 +7,16 @@ import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import type { JobDefinition } from './job-definition.ts';
 import { JobGroup } from './job-group.ts';
-import { type AttemptResult, type Claim, claim, declare, finish, register, type StoredRun } from './job-record.ts';
+import {
+  type AttemptResult,
+  type Claim,
+  claim,
+  declare,
+  finish,
+  type JobRecord,
+  register,
+  type StoredRun,
+} from './job-record.ts';
 import type { Snapshot } from './job-store.ts';
 
 /** A reading of the server's clock, and the moment at which it was received. */
@@ -16,6 +25,14 @@ export interface ServerTime {
   readonly at: Instant;
 }
 
+/** The record, as it was read or written at `at`. */
+export interface Recent {
+  readonly snapshot: Snapshot;
+  readonly at: Instant;
+}
+
+/** How long a record is reused instead of being read again. After a failover, another may have its revision. */
+const RECORD_FRESH_MS = 3000;
 /** How long a reading of the server's clock is reused. */
 const TIME_FRESH_MS = 200;
 /** A request is tried this often even while the instance is shutting down. */
@@ -24,6 +41,9 @@ const ATTEMPTS_MIN = 4;
 const RECORD_DELAY_MAX_MS = 400;
 /** Permission errors are retried for about a minute, because privileges may be revoked and granted again. */
 const DENIALS_MAX = 150;
+
+export const isFresh = (recent: Recent | undefined, now: Instant): recent is Recent =>
+  recent !== undefined && now - recent.at < RECORD_FRESH_MS;
 
 /** Stores the job's schedule and options, retrying until the coordinator closes. Returns the server's time. */
 export function registerJob<Tx>(job: JobDefinition<Tx>): Promise<number> {
@@ -41,10 +61,14 @@ export function registerJob<Tx>(job: JobDefinition<Tx>): Promise<number> {
   });
 }
 
-export interface ClaimedRun extends Claim {
+interface Claimed extends Claim {
   readonly time: ServerTime;
   /** The earlier state of `run`, if this is not its first start. */
   readonly previous?: StoredRun | undefined;
+}
+
+export interface ClaimedRun extends Claimed {
+  readonly written: Recent;
 }
 
 /**
@@ -66,8 +90,8 @@ export async function claimRun<Tx>(
   const ageMs = env.clock.monotonic() - seen.at;
   const now = ageMs < TIME_FRESH_MS ? seen.now + ageMs : await store.now();
   const time = { now, at: env.clock.monotonic() };
-  let claimed: ClaimedRun | undefined;
-  const write = async (attempt: number): Promise<void> => {
+  let claimed: Claimed | undefined;
+  const write = async (attempt: number): Promise<Snapshot> => {
     // Asking the holder to stop does not end the lease, so the delay ends early only for a signal that aborts during
     // it.
     if (attempt > 1) {
@@ -76,7 +100,7 @@ export async function claimRun<Tx>(
     }
     // Use the cached record only once. If it is stale, every write with it conflicts, and may time out doing so.
     const cached = claimed === undefined ? seen.snapshot : undefined;
-    await store.update(
+    return store.update(
       (record) => {
         // An earlier write may have taken effect although its response was lost.
         const exhausted =
@@ -92,28 +116,36 @@ export async function claimRun<Tx>(
       cached,
     );
   };
-  await retry(env, write, {
+  const snapshot = await retry(env, write, {
     delayMs: 0,
     retryIf: (error, failures) => isTransient(error) && !held.hasEnded && !(job.isStopping && failures >= ATTEMPTS_MIN),
   });
-  return claimed!;
+  return { ...claimed!, written: { snapshot, at: time.at } };
 }
 
 /**
  * Records the result of an attempt. This needs no lease: an instance that takes over changes the record's token first.
  * During a shutdown, a completed run is retried for one TTL, and any other result only briefly.
+ *
+ * Returns the record as it was written, unless the result could not be recorded.
  */
 export async function recordResult<Tx>(
   job: JobDefinition<Tx>,
   token: bigint,
   result: AttemptResult,
   endedAt: number,
-): Promise<void> {
+  claimed?: Recent,
+): Promise<Recent | undefined> {
   const { env, limiters, shutdown } = job.context;
   const { closed } = shutdown;
   const deadline = env.clock.monotonic() + (result.kind === 'done' ? job.settings.ttlMs : 0);
-  const write = (): Promise<void> =>
-    job.store.update((record) => record && finish(record, String(token), result, endedAt, job.rules));
+  const finished = (record: JobRecord | undefined) =>
+    record && finish(record, String(token), result, endedAt, job.rules);
+  const write = async (earlier?: Recent): Promise<Recent> => {
+    const at = env.clock.monotonic();
+    const snapshot = await job.store.update(finished, undefined, isFresh(earlier, at) ? earlier.snapshot : undefined);
+    return { snapshot, at };
+  };
   let lastError: EngineError | undefined;
   let denials = 0;
   let mustReport = result.kind === 'done';
@@ -135,13 +167,14 @@ export async function recordResult<Tx>(
   };
   if (!closed.aborted) onAbort(closed, unrecorded);
   try {
-    await retry(env, (attempt) => (attempt === 1 ? write() : limiters.retries.run(write)), {
+    return await retry(env, (attempt) => (attempt === 1 ? write(claimed) : limiters.retries.run(() => write())), {
       delayMs: (failures) => Math.min(job.requestDelayMs(failures), RECORD_DELAY_MAX_MS),
       retryIf,
     });
   } catch (error) {
     if (error !== lastError) throw error;
     unrecorded.handleEvent();
+    return undefined;
   } finally {
     offAbort(closed, unrecorded);
   }
