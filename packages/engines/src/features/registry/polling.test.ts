@@ -44,6 +44,9 @@ test.each(['its own', 'the coordinator'])('a poll that completes after close() c
 
 test('an instance whose registration is refused halfway is not listed', () =>
   simulated(async (shared, _env, { records }) => {
+    // Like Consul's, this store cannot set an expiry with a write.
+    const put = records.put.bind(records);
+    records.put = (key, value, revision, under) => put(key, value, revision, under);
     records.expire = () => Promise.reject(new EngineError('refused', 'no right'));
     await expect(shared.register('web', 1)).rejects.toThrow('no right');
     expect(await records.list('instances/')).toEqual([]);
@@ -57,4 +60,15 @@ test('close() sends only one deletion to a silent backend', () =>
     await shared.close();
     await sleep(env, 30_000);
     expect(put).toHaveBeenCalledOnce();
+  }));
+
+test('a registration sets the expiry of its records with their writes, and renews it in time', () =>
+  simulated(async (shared, env, { records }) => {
+    const [put, expire] = [vi.spyOn(records, 'put'), vi.spyOn(records, 'expire')];
+    await using instance = await shared.register('web', 1, { ttlMs: 1000 });
+    expect(put.mock.calls.map((call) => call[4])).toEqual([50_000, 50_000]);
+    expect(expire).not.toHaveBeenCalled();
+    await sleep(env, 30_000);
+    expect(expire.mock.calls).toEqual([[`instances/web/value/${instance.id}`, 50_000]]);
+    expect(put.mock.calls.slice(2).filter((call) => call[4] === 50_000)).toHaveLength(1);
   }));

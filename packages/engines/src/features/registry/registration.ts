@@ -84,6 +84,8 @@ const isLost = (error: unknown): boolean => error instanceof EngineError && erro
 /** A record that this instance overwrites, whatever its revision. */
 class OwnRecord {
   readonly key: string;
+  /** Whether the last write has also set the expiry. */
+  #hasNewExpiry = false;
   #revision = 0n;
 
   constructor(key: string) {
@@ -91,15 +93,27 @@ class OwnRecord {
   }
 
   /** Returns false if the record was missing or had been changed by another process. */
-  async write(records: RecordStore, term: LockHandle<unknown>, value: unknown): Promise<boolean> {
+  async write(
+    records: RecordStore,
+    term: LockHandle<unknown>,
+    value: unknown,
+    expiry: 'kept' | number,
+  ): Promise<boolean> {
     const bytes = new TextEncoder().encode(JSON.stringify(value));
     const wasThere = this.#revision !== 0n;
     for (let attempt = 0; attempt < WRITES_MAX; attempt++) {
-      const result = await records.put(this.key, bytes, this.#revision, term, 'kept');
+      const result = await records.put(this.key, bytes, this.#revision, term, expiry);
       this.#revision = result.revision;
+      this.#hasNewExpiry = result.stored && result.ttlApplied === true;
       if (result.stored) return wasThere && attempt === 0;
     }
     return false;
+  }
+
+  /** Sends no request if the last write has just set the expiry. */
+  async expire(records: RecordStore, afterMs: number): Promise<void> {
+    if (!this.#hasNewExpiry) await records.expire?.(this.key, afterMs);
+    this.#hasNewExpiry = false;
   }
 
   /** Works without the lease. */
@@ -269,13 +283,15 @@ export class Registration<V> implements AsyncDisposable {
     const [value, heartbeat] = [valuesOf, heartbeatsOf].map((keysOf) => new OwnRecord(keysOf(this.service) + this.id));
     // The Consul and DNS gateways can only read plain text, so an application with a codec may register without it.
     const format = this.#context.values.hasCodec ? this.#context.values : WITHOUT_CODEC;
-    const write = (text: string): Promise<boolean> =>
+    const write = (text: string, expiry: 'kept' | number): Promise<boolean> =>
       value!.write(
         records,
         term,
         format.pack<Registered<unknown>>({ value: deserialise(text), ttlMs: this.#ttlMs }, ['value']),
+        expiry,
       );
     const heartbeatMs = this.#ttlMs * HEARTBEAT_FRACTION;
+    const keepMs = HEARTBEATS_KEPT * heartbeatMs;
     // The backend may keep a lease that this process considers lost: etcd restarts every TTL when it starts. No other
     // instance can get the id until then, so heartbeats continue for as long as the backend accepts them.
     const ends = (): AbortSignal[] =>
@@ -287,12 +303,12 @@ export class Registration<V> implements AsyncDisposable {
         if (isLost(term.signal.reason) && (await this.#isOver(term))) return;
         const present = this.#value;
         if (this.#change.signal.aborted) this.#change = new AbortController();
-        if (written !== present) written = await this.#say(write, present, written);
+        const expiry = count % (HEARTBEATS_KEPT / 2) === 0 ? keepMs : 'kept';
+        if (written !== present) written = await this.#say((text) => write(text, expiry), present, written);
         // An observer may have deleted the records. The value is then written again.
-        if (!(await heartbeat!.write(records, term, {}))) written = undefined;
+        if (!(await heartbeat!.write(records, term, {}, expiry))) written = undefined;
         this.#left = [heartbeat!, value!];
-        if (count % (HEARTBEATS_KEPT / 2) === 0)
-          for (const each of [value!, heartbeat!]) await records.expire?.(each.key, HEARTBEATS_KEPT * heartbeatMs);
+        if (expiry !== 'kept') for (const each of [value!, heartbeat!]) await each.expire(records, expiry);
         count += 1;
         seen();
         await sleepUnlessAborted(env, written === undefined ? 0 : heartbeatMs, ...ends(), this.#change.signal);
