@@ -119,7 +119,7 @@ from ${outbox} group by name order by name`;
     this.#unpark = `with locked as materialized (
   select seq, holds, pos from ${outbox} where name = $1 and key = $2 and why is not null for update
 ), aside as materialized (
-  select seq, holds from advisory_lock where not exists (select from advisory_lock where pos > $4::bigint)
+  select seq, holds from locked where not exists (select from locked where pos > $4::bigint)
 ), dropped as (
   delete from ${outbox} where $3::boolean and seq in (select seq from aside)
 ), again as (
