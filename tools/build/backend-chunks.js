@@ -10,6 +10,8 @@ import { reachableFrom } from './module-graph.js';
 
 const ENGINES = join(ROOT, 'packages/engines/src');
 const FEATURES = join(ENGINES, 'features');
+/** The code that may load on demand. The rest has entry points for browsers, which have no `require`. */
+const DEFERRABLE = [ENGINES, join(ROOT, 'packages/patterns/src/workflow')];
 /** The modules that declare the coordinator's methods. They use the features only inside functions. */
 const COORDINATOR = ['coordinator.ts', 'api/listings.ts'].map((path) => join(ENGINES, path));
 
@@ -44,8 +46,9 @@ export function backendChunks(graph, entries, root) {
   const importsOf = (id) => graph.get(id)?.imports ?? [];
   const backends = entries.map((ids) => reachableFrom(graph, ids.flatMap(importsOf), isDeferred));
   const reached = [...reachableFrom(graph, COORDINATOR)];
-  // Only this package's code loads on demand. The others have entry points for browsers, which have no `require`.
-  const pinned = reached.filter((id) => !id.startsWith(ENGINES) || backends.some((needed) => needed.has(id)));
+  const pinned = reached.filter(
+    (id) => !DEFERRABLE.some((folder) => id.startsWith(folder)) || backends.some((needed) => needed.has(id)),
+  );
   const common = reachableFrom(graph, pinned, isDeferred);
   const features = featuresIn(graph);
   /** @param {string} id */
