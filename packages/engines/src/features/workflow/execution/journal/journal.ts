@@ -18,6 +18,7 @@ import type { CallEntry, ChildRun, Entry, Note, Proof } from '../../storage/form
 import { digestOf } from '../../storage/proofs.ts';
 import type { ClaimedRun } from '../claimed-run.ts';
 import { Diverged, JournalReader } from './journal-reader.ts';
+import { retryAfter } from './persist.ts';
 
 export type { ClaimedRun };
 
@@ -165,7 +166,7 @@ export class Journal extends JournalReader {
 
   send(write: JournalWrite): Promise<void> {
     this.#open = undefined;
-    this.#tail = this.#tail.then(() => this.#send(write, 'append'));
+    this.#tail = this.#flush(write, this.#tail);
     return this.#tail;
   }
 
@@ -250,14 +251,28 @@ export class Journal extends JournalReader {
     return this.#open;
   }
 
-  async #flush(record: OpenRecord, earlier: Promise<void>): Promise<void> {
+  /** Sends a record or an anticipated write once the `earlier` writes have ended. Every step passes through here. */
+  async #flush(next: OpenRecord | JournalWrite, earlier: Promise<void>): Promise<void> {
     await earlier;
-    if (this.#open === record) this.#open = undefined;
-    if (record.timeout !== undefined && this.run.store.acceptsTransactions) await this.#checkTimeout(record.timeout);
-    const write = this.#writeOf(`[${record.texts}]`, record.closesInbox || undefined);
-    const asOfMs = this.run.definition.context.serverClock.now();
-    this.#accepted(await this.#append(write, 'append'), asOfMs);
-    this.#written(write);
+    if (this.#open === next) this.#open = undefined;
+    const isRecord = 'texts' in next;
+    if (isRecord && next.timeout !== undefined && this.run.store.acceptsTransactions)
+      await this.#checkTimeout(next.timeout);
+    const write = isRecord ? this.#writeOf(`[${next.texts}]`, next.closesInbox || undefined) : next;
+    const asOfMs = this.#beginRequest();
+    let inboxLength: number | undefined;
+    try {
+      inboxLength = await this.run.store.append(write, this.run.ttlMs);
+    } catch (error) {
+      inboxLength = await this.#resend(write, error);
+    }
+    this.#accepted(inboxLength, asOfMs);
+    if (isRecord) this.#written(write);
+  }
+
+  #resend(write: JournalWrite, failure: unknown): Promise<number | undefined> {
+    const { store, ttlMs } = this.run;
+    return retryAfter(failure, this.run, () => store.append(write, ttlMs), write.record.length);
   }
 
   /**
@@ -281,7 +296,10 @@ export class Journal extends JournalReader {
    * store's `append` waits for the transaction to end and never overwrites, so what is read is final.
    */
   async #resolve(entry: Entry): Promise<void> {
-    await this.#send(this.#writeOf(`[${this.#textOf(entry)}]`), 'appendAlone');
+    const { store, ttlMs } = this.run;
+    const write = this.#writeOf(`[${this.#textOf(entry)}]`);
+    const asOfMs = this.#beginRequest();
+    this.#accepted(await this.persist(() => store.appendAlone(write, ttlMs), write.record.length), asOfMs);
     await this.readJournal(false);
   }
 
@@ -291,15 +309,10 @@ export class Journal extends JournalReader {
     return { id, claimId, position: this.journalState.length, record, lastRead, inboxSeen: this.seen, closesInbox };
   }
 
-  async #send(write: JournalWrite, method: 'append' | 'appendAlone'): Promise<void> {
-    const asOfMs = this.run.definition.context.serverClock.now();
-    this.#accepted(await this.#append(write, method), asOfMs);
-  }
-
-  #append(write: JournalWrite, method: 'append' | 'appendAlone'): Promise<number | undefined> {
-    const { store, ttlMs, isOver } = this.run;
-    if (isOver) throw claimLost();
-    return this.persist(() => store[method](write, ttlMs), write.record.length);
+  /** Returns the present time on the server. Throws if the claim has ended. */
+  #beginRequest(): number {
+    if (this.run.isOver) throw claimLost();
+    return this.run.definition.context.serverClock.now();
   }
 
   /** Takes the response to a write that was sent at `asOfMs`. Throws if the store has refused the write. */

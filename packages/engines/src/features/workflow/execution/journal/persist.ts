@@ -38,7 +38,8 @@ export function persist<T>(run: Run, send: () => Promise<T>, sizeBytes: number =
   return promiseOf(send).catch((error: unknown) => retryAfter(error, run, send, sizeBytes));
 }
 
-function retryAfter<T>(failure: unknown, run: Run, send: () => Promise<T>, sizeBytes: number): Promise<T> {
+/** Like {@link persist}, for a request whose first attempt has ended with `failure`. */
+export function retryAfter<T>(failure: unknown, run: Run, send: () => Promise<T>, sizeBytes: number): Promise<T> {
   const { context, name } = run.definition;
   let refusedAt: number | undefined;
   return retry(context.env, (number) => (number === 1 ? Promise.reject(failure) : send()), {
