@@ -17,7 +17,7 @@ export async function expectFirstWritesInTheirTransaction<Tx>(
   const writes: Record<string, (shared: Coordinator<Tx>, body: string) => Promise<unknown>> = {
     job: (shared, body) => shared.queue('first').add(body, { tx }),
     event: (shared, body) => shared.stream('first').append([{ key: 'key', body }], { tx }),
-    message: (shared, body) => shared.outbox('first').send(tx, { key: 'key', body }),
+    message: (shared, body) => shared.outbox('first').send(tx as never, { key: 'key', body }),
   };
   const refused = { status: 'rejected', reason: { code: 'invalid-argument', outcome: 'not-applied' } };
   for (const [kind, write] of Object.entries(writes))

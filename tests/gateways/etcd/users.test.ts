@@ -159,7 +159,7 @@ describe.skipIf(etcdPath === undefined)('users, against a real etcd', () => {
     await same(['kv/range', { key: b64('a') }], 'bob', tokens.get('bob')!);
     await same(['auth/disable', {}], 'root', root);
     // Clients that have a password recognise this refusal, and continue without a token.
-    await same(['auth/authenticate', { name: 'root', password: PASSWORDS.root }], 'root', none);
+    await same(['auth/authenticate', { name: 'root', password: PASSWORDS['root'] }], 'root', none);
     await same(['kv/range', { key: b64('a') }], 'nobody', none);
   }, 120_000);
 });
