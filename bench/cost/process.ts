@@ -27,7 +27,10 @@ const hasFixedBatches = ({ worker, callers }: Row): boolean => worker !== 'live'
 
 /** On a busy machine, handlers would seem slow and get smaller batches, and polls and renewals would add requests. */
 function slowDownClock(): void {
-  if (performance.now === realNow) performance.now = () => realNow.call(performance) / SLOWDOWN;
+  if (performance.now !== realNow) return;
+  const originMs = Date.now() - performance.now() / SLOWDOWN;
+  performance.now = () => realNow.call(performance) / SLOWDOWN;
+  Date.now = () => Math.floor(originMs + performance.now());
 }
 
 function withExtraPromises(inner: Workload, count: number): Workload {
