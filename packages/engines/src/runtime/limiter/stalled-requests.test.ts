@@ -25,6 +25,15 @@ test('only a repeated request waits for the stalled ones, and is sent when they 
     expect({ repeat, otherName, otherMethod }).toEqual({ repeat: 2, otherName: 0, otherMethod: 0 });
   }));
 
+test.each([[['a', 'b']], [[{ name: 'a' }]], [[{ key: 'a' }]]])('a repeated request for the list %j waits too', (list) =>
+  simulated(async (_, env) => {
+    const requests = new StalledRequests(env, 4);
+    for (const _ of [1, 2]) void requests.send('each', list, () => sleep(env, 3_000_000));
+    await sleep(env, 2000);
+    await expect(requests.send('each', list, async () => 'sent')).rejects.toMatchObject({ outcome: 'not-applied' });
+  }),
+);
+
 test('requests that have waited are not all sent at once', () =>
   simulated(async (_, env) => {
     const requests = await stall(env, 4000);

@@ -29,6 +29,12 @@ export interface Request {
 
 const kindOf = ({ method, name }: Request): string => `${method} ${name}`;
 
+/** A request for several entries is named after its first. `due` is exempt, because all idle features share it. */
+function nameOf(method: string, subject: unknown): string | undefined {
+  if (!Array.isArray(subject)) return typeof subject === 'function' ? undefined : nameOfSubject(subject);
+  return method === 'due' ? undefined : (nameOfSubject(subject[0]) ?? subject[0]?.key);
+}
+
 export class StalledRequests {
   readonly #env: EngineEnv;
   readonly #stalledMax: number;
@@ -58,7 +64,7 @@ export class StalledRequests {
 
   /** For a caller that sends the request itself. Returns undefined if the request is exempt. */
   enter(method: string, subject: unknown): Request | undefined {
-    const name = typeof subject === 'function' ? undefined : nameOfSubject(subject);
+    const name = nameOf(method, subject);
     // A request whose first argument is a transaction uses the application's own connection.
     if (name === undefined) return undefined;
     // Renewals end with their lease, and delaying one would lose it.
