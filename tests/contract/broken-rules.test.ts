@@ -20,6 +20,11 @@ const named = (name: string): Feature => FEATURES.find((feature) => feature.name
 /** Handlers start at once, in whatever context is current. */
 function bypassHandlers({ context }: Coordinator): void {
   context.handlers.run = (_, attempt) => attempt((_describe, call) => call());
+  context.handlers.start = (task) =>
+    void Promise.try(() => task.perform((_describe, call) => call())).then(
+      (result) => task.onResult(result),
+      (error) => task.onError(error),
+    );
 }
 
 function bypassDeclarations({ context }: Coordinator): void {

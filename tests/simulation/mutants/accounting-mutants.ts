@@ -23,7 +23,7 @@ export const accountingMutants: readonly Mutation[] = [
   {
     name: 'waitFor returns an event that the run has received under another name',
     file: 'engines/src/features/workflow/storage/events/marks.ts',
-    find: 'this.#data.eventsOnce === true ?',
+    find: 'takesEventsOnce(this.#data) ?',
     replace: 'false ?',
   },
   {

@@ -9,7 +9,7 @@ export const workflowMutants: readonly WorkflowMutant[] = [
   {
     name: 'a receive that has lost a race takes a signal',
     file: 'engines/src/features/workflow/execution/promises/promise-link.ts',
-    find: 'this.#origin?.setAwaited?.(!wasAwaited);',
+    find: 'if (!this.#isSettled) this.#origin?.setAwaited?.(!wasAwaited);',
     replace: '',
     way: 'uninterrupted',
   },
