@@ -9,7 +9,7 @@ function childWith(states: ProofState[], inbox: readonly string[], redrive?: obj
     data: { parent: { proof: {} }, redrive },
     journal: { persist: (send: () => unknown) => send() },
     definition: { context: { state: () => ({ stateOf: async () => states.shift() }) } },
-    store: { items: () => inbox.map((kind) => ({ kind })) },
+    store: { context: {}, records: () => [JSON.stringify(inbox.map((kind) => ({ kind })))] },
   };
   return run as unknown as Parameters<typeof checkParent>[0];
 }
