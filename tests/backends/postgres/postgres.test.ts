@@ -249,7 +249,8 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
     withClient(async (client) => {
       const subscribers: pg.Client[] = [];
       const subscriber = async (): Promise<pg.Client> => {
-        const made = new pg.Client({ host: server.host, port: server.port, user: 'postgres' });
+        const name = `subscriber ${subscribers.length + 1}`;
+        const made = new pg.Client({ host: server.host, port: server.port, user: 'postgres', application_name: name });
         // Leave later clients for the engine to connect.
         if (subscribers.push(made) === 1) await made.connect();
         return made;
@@ -261,9 +262,13 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
         const held = await first.lock('x').acquire();
         const next = second.lock('x').acquire();
         while (subscribers.length < count) await pause(10);
+        // The server only signals its process, so the next waiter could otherwise join the dying subscription.
+        const ended = new Promise((resolve) => subscribers[count - 1]!.once('end', resolve));
         // Repeat until the subscriber has connected.
-        const end = `select pg_terminate_backend(pid) from pg_stat_activity where query like 'listen %'`;
+        const end = `select pg_terminate_backend(pid) from pg_stat_activity
+          where query like 'listen %' and state = 'idle' and application_name = 'subscriber ${count}'`;
         while ((await client.query(end)).rowCount === 0) await pause(10);
+        await ended;
         await held.release();
         await (await next).release();
       }
