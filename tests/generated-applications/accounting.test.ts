@@ -23,6 +23,7 @@ test.each([
   ['an outbox gets a new relay after a crash during the acquisition of its lease', 29],
   ['a missed deadline is a problem although its worker has crashed', 149],
   ['the deletion of a missing run reports that it has erased a refused signal', 100_098],
+  ['a signal with startWith that follows a cancellation starts the next run', 209_124],
 ])('%s', async (_, seed) => {
   expect(await checkInSandbox(planOf(seed))).not.toEqual([]);
 });

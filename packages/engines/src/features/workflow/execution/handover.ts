@@ -74,14 +74,14 @@ function waitingSignals({ data, journal: { messages } }: Run, host: FunctionHost
 function startingSignal(run: Run, host: FunctionHost, finished: Finished): number | undefined {
   const waiting = waitingSignals(run, host);
   if (waiting.length === 0 || hasFailed(finished)) return undefined;
-  const { signals, unread, cancellation } = run.journal.messages;
+  const { signals, unread, cancellation, cancellationPosition } = run.journal.messages;
   const unreceived = new Set(unread.positions);
   const received = [...signals].filter(([position]) => !unreceived.has(position)).map(([, signal]) => signal);
-  // A signal that was sent after the function had ended always starts a run. Another does so only if this run was not
-  // cancelled, and has received such a signal. Without the second condition, a function that never receives them would
-  // start new runs forever.
+  // A signal that was sent after the function had ended, or after the cancellation, always starts a run. Another does so
+  // only if this run was not cancelled, and has received such a signal. Without the second condition, a function that
+  // never receives them would start new runs forever.
   const continues = !finished.isCancelled && cancellation === undefined && hasReceivedStart(run.data, received);
-  return waiting.find((position) => continues || signals.get(position)!.isLate);
+  return waiting.find((position) => continues || position > cancellationPosition || signals.get(position)!.isLate);
 }
 
 /**

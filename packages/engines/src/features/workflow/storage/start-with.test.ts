@@ -65,6 +65,24 @@ test('a cancelled run starts no next run, and the next run is not cancelled', ()
     expect(await digests.result('d')).toBe('c');
   }));
 
+test('a signal that follows a cancellation starts the next run, although no worker has seen the cancellation', () =>
+  simulated(async ({ shared, pass }) => {
+    const digests = shared.workflow('digests', async (wf) => {
+      const item = await wf.receive('item');
+      await wf.sleep('wait', 5000);
+      return item;
+    });
+    const worker = digests.work();
+    await digests.signal('d', 'item', 'a', { startWith: null });
+    await pass(1000);
+    await worker.stop();
+    await digests.cancel('d');
+    await digests.signal('d', 'item', 'b', { startWith: null });
+    digests.work();
+    await pass(10_000);
+    expect(await digests.get('d')).toMatchObject({ state: 'completed', result: 'b' });
+  }));
+
 test.each(['a worker', 'a sender'])('when %s begins the next run, no unreceived signal vanishes', (who) =>
   simulated(async ({ shared, pass }) => {
     const received: unknown[] = [];

@@ -58,6 +58,8 @@ export class Messages {
   /** The signals that have been posted again for the next generation, by the id of the restart attempt. */
   readonly copies: Map<string, Copies> = new Map();
   cancellation: Cancellation | undefined;
+  /** The inbox position of `cancellation`, or infinity if there is none. */
+  cancellationPosition: number = Number.POSITIVE_INFINITY;
   /** How many cancellation messages have been read, including those that a restart has posted again. */
   cancellationCount = 0;
   readonly #options: MessagesOptions;
@@ -131,6 +133,7 @@ export class Messages {
     if (checked.kind === 'terminate') throw new Terminated();
     if (checked.kind === 'cancel') {
       this.cancellation ??= checked;
+      this.cancellationPosition = Math.min(this.cancellationPosition, position);
       this.cancellationCount++;
     }
     return { ...checked, id: messageKey(checked) };
