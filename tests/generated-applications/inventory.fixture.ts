@@ -129,8 +129,9 @@ class Search implements Inventory {
         for (const token of tokensIn([run.input, received]))
           this.sightings.push({ ...where, token, state, holder: 'run' });
       for (const signal of run.signals) {
-        // After a completion, a signal with `startWith` belongs to the next run.
-        if (state === undefined && signal.name === 'item') continue;
+        // After a completion or a cancellation, a signal with `startWith` belongs to the next run.
+        const followsCancellation = state === 'discarded' && signal.sentAt > run.cancelledAt!;
+        if ((state === undefined || followsCancellation) && signal.name === 'item') continue;
         this.sightings.push({ ...where, token: signal.value as string, state: state ?? 'discarded', holder: 'inbox' });
       }
     }
