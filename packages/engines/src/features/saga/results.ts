@@ -1,12 +1,10 @@
 /** Stores and reads how a saga has ended. */
 
 import type { SagaEnd, SagaRecord } from '@quorate/patterns/transactions';
-import { readRecords } from '../../runtime/async/read-records.ts';
-import { withTimeout } from '../../runtime/async/time.ts';
 import { isTooLarge } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
-import { REQUEST_TIMEOUT_MS, withTimeouts } from '../../runtime/intercept.ts';
+import { withTimeouts } from '../../runtime/intercept.ts';
 import type { Reading } from '../../runtime/values/values.ts';
 import type { HeldSlot } from './held-slot.ts';
 import { type BegunEntry, decode, encode, readJournal } from './journal.ts';
@@ -100,12 +98,10 @@ export async function findResult<Tx, I, R>(
   digest?: string,
 ): Promise<SagaResult<R> | undefined> {
   const { context, keys } = definition;
-  const [ended, stuck] = [keys.ended(id), keys.stuck(id)];
-  const read = () => readRecords(context.backend.records, [ended, stuck]);
-  const found = await withTimeout(context.env, REQUEST_TIMEOUT_MS, `request for ${ended}`, read);
-  const stored = found.get(ended);
+  const records = withTimeouts(context.env, context.backend.records);
+  const stored = await records.get(keys.ended(id));
   if (stored === undefined) {
-    if (!found.has(stuck)) return undefined;
+    if ((await records.get(keys.stuck(id))) === undefined) return undefined;
     if (digest !== undefined) await checkInput(definition, id, digest);
     return findStuck(definition, id);
   }
