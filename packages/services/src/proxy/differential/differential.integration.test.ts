@@ -23,5 +23,5 @@ test('the comparison notices a relay that changes one non-ASCII byte', async () 
   const checkAll = async (): Promise<void> => {
     for (let seed = 1; seed <= SEEDS; seed++) await comparison.check(seed, (relay.address() as AddressInfo).port);
   };
-  await expect(checkAll()).rejects.toThrow('replay with SEED=');
+  await expect(checkAll()).rejects.toThrow('replay with QUORATE_FIRST_SEED=');
 });
