@@ -135,8 +135,11 @@ export const PATHS: Readonly<Record<string, Path>> = {
     async run({ shared, name, until }) {
       const queue = shared.queue(name);
       await until(() => done(queue.add(1, { key: 'one' })));
-      await queue.work((job) => job.transaction(async () => {}), { ttlMs, pollMs }).stopWhenEmpty();
-      await until(async () => (await queue.counts()).running === 0);
+      queue.work((job) => job.transaction(async () => {}), { ttlMs, pollMs });
+      await until(async () => {
+        const { waiting, running } = await queue.counts();
+        return waiting + running === 0;
+      });
     },
   },
   'workflow transactions': {
