@@ -18,7 +18,9 @@ export interface Effort {
 
 type Process = Remote<ProcessFunctions>;
 
-/** Optimised code allocates less. With these flags V8 optimises after a number of calls, however busy the machine is. */
+/**
+ * Optimised code allocates less. With these flags V8 optimises after a number of calls, however busy the machine is.
+ */
 export const OPTIMISED: readonly string[] = ['--no-concurrent-recompilation', '--no-concurrent-osr'];
 /** Interpreted code allocates the same from its first calls on, whatever the process has run before. */
 export const INTERPRETED: readonly string[] = ['--no-turbofan', '--no-maglev', '--no-sparkplug', '--no-flush-bytecode'];

@@ -36,7 +36,9 @@ export async function measureAlternating<C extends { readonly name: string }>(
 export interface Timing {
   /** The duration of a measurement, in milliseconds. */
   readonly forMs: number;
-  /** The untimed calls before it. V8 optimises after a number of calls, so a fixed time would be less on a slow machine. */
+  /**
+   * The untimed calls before it. V8 optimises after a number of calls, so a fixed time would be less on a slow machine.
+   */
   readonly warmUpCalls: number;
 }
 

@@ -1,5 +1,6 @@
 /**
- * The conformance cases for a full backend, which need a server of their own. Those of SQLite are in `tests/backends/sqlite`.
+ * The conformance cases for a full backend, which need a server of their own. Those of SQLite are in
+ * `tests/backends/sqlite`.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

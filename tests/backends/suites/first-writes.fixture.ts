@@ -1,4 +1,6 @@
-/** Without `prepare()`, a coordinator's first write waits for the check for a codec. Its transaction can end meanwhile. */
+/**
+ * Without `prepare()`, a coordinator's first write waits for the check for a codec. Its transaction can end meanwhile.
+ */
 import type { Coordinator } from '@quorate/engines';
 import { expect } from 'vitest';
 

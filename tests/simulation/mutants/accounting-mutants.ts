@@ -1,4 +1,7 @@
-/** Ways in which acknowledged work has vanished. The generated applications of tests/generated-applications must detect each. */
+/**
+ * Ways in which acknowledged work has vanished. The generated applications of tests/generated-applications must detect
+ * each.
+ */
 import type { Mutation } from '@quorate/scenarios/mutants';
 
 export const accountingMutants: readonly Mutation[] = [

@@ -238,8 +238,8 @@ export interface TransactionalStore<Tx> {
   /** Returns a log store whose writes commit or roll back with `tx`. */
   logs(tx: Tx): LogStore;
   /**
-   * Returns a value that tells the open transaction from later ones on its connection. Returns undefined if `tx` refuses
-   * statements after its transaction has ended.
+   * Returns a value that tells the open transaction from later ones on its connection. Returns undefined if `tx`
+   * refuses statements after its transaction has ended.
    */
   identify?(tx: Tx): Promise<unknown> | undefined;
 }

@@ -79,8 +79,8 @@ export class JobStore {
   }
 
   /**
-   * Returns undefined after a conflict. If the record is too large for the backend, drops the older half of its history.
-   * Otherwise it would never run.
+   * Returns undefined after a conflict. If the record is too large for the backend, drops the older half of its
+   * history. Otherwise it would never run.
    */
   async #write(record: JobRecord, revision: bigint, fence: Fence | undefined): Promise<Snapshot | undefined> {
     const { env } = this.#context;

@@ -129,8 +129,8 @@ export class WaitQueues {
   }
 
   /**
-   * Admits the next waiter. Skips waiters that are too close to their deadline. Under overload, each would otherwise reach the head just before
-   * it times out, and none would get the lock.
+   * Admits the next waiter. Skips waiters that are too close to their deadline. Under overload, each would otherwise
+   * reach the head just before it times out, and none would get the lock.
    */
   leave(name: string): void {
     const queue = this.#queues.get(name)!;

@@ -38,8 +38,8 @@ export class SchemaOutputs {
   }
 
   /**
-   * Returns `input` without the fields that the schema strips, and without its defaults. It is for a value whose readers
-   * generate their own. Rejects if the value does not match.
+   * Returns `input` without the fields that the schema strips, and without its defaults. It is for a value whose
+   * readers generate their own. Rejects if the value does not match.
    */
   strip(input: unknown, what: string): Promise<unknown> {
     return this.#drive(stripped(input), what);
@@ -51,8 +51,8 @@ export class SchemaOutputs {
   }
 
   /**
-   * For a job whose sender has gone, as from SQL or a schedule. Its attempt reports a payload that does not match. Calls
-   * resolve in their order, also if the schema is asynchronous.
+   * For a job whose sender has gone, as from SQL or a schedule. Its attempt reports a payload that does not match.
+   * Calls resolve in their order, also if the schema is asynchronous.
    */
   settleIfValid(data: string): Promise<string> {
     const settling = this.settle(data, 'the payload').catch(() => data);
@@ -181,7 +181,9 @@ function membersAlsoIn(input: unknown, output: unknown): unknown {
   return Array.isArray(input) ? kept.map(([, part]) => part) : Object.fromEntries(kept);
 }
 
-/** Whether `other` equals `output`, apart from the values that differ in `again`, a second output for the same input. */
+/**
+ * Whether `other` equals `output`, apart from the values that differ in `again`, a second output for the same input.
+ */
 function isSameUnlessGenerated(output: unknown, other: unknown, again: unknown): boolean {
   if (isSameValue(output, again)) return isSameValue(output, other);
   if (!(isPlain(output) || Array.isArray(output))) return true;

@@ -152,8 +152,8 @@ export class CodecUse implements CodecObserver {
   }
 
   /**
-   * Resolves when the record has been read, and the earlier calls with `tx` have gone ahead. The application can end its
-   * transaction meanwhile, and the connection's next user must not commit the write.
+   * Resolves when the record has been read, and the earlier calls with `tx` have gone ahead. The application can end
+   * its transaction meanwhile, and the connection's next user must not commit the write.
    */
   #waitWithin(tx: unknown): Promise<void> {
     const { joined } = this.#context.backend;

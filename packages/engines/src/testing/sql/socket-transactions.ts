@@ -1,7 +1,8 @@
 /**
- * Follows the transactions that reach PGlite through its socket server, which is how Prisma and Sequelize connect to it.
- * They do not hold back the database's other queries, and their notifications go to the socket. So each write also adds
- * its id to a setting of the session, which a rollback restores, and that setting is read when the transaction has ended.
+ * Follows the transactions that reach PGlite through its socket server, which is how Prisma and Sequelize connect to
+ * it. They do not hold back the database's other queries, and their notifications go to the socket. So each write also
+ * adds its id to a setting of the session, which a rollback restores, and that setting is read when the transaction has
+ * ended.
  */
 import { sleep } from '@quorate/env/async';
 import type { PgliteClient } from '../../backends/postgres/driver/pglite.ts';

@@ -430,8 +430,8 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
   }
 
   /**
-   * Erases a finished run with its descendants and refused signals, and frees its id. Returns false if there was neither
-   * a run nor such a signal.
+   * Erases a finished run with its descendants and refused signals, and frees its id. Returns false if there was
+   * neither a run nor such a signal.
    *
    * Rejects with `refused` and the reason `run-unfinished` if the run or a descendant has not finished. A call that
    * rejects may have erased only some of the runs, so fix the cause and call `delete()` again.

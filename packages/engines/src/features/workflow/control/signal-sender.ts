@@ -120,7 +120,9 @@ export class SignalSender {
     return this.#store.context.pendingCalls.run(size, () => this.deliver(id, signal, options));
   }
 
-  /** A signal with a `dedupeKey` keeps its stripped fields, because the relay computes its fingerprint from the value. */
+  /**
+   * A signal with a `dedupeKey` keeps its stripped fields, because the relay computes its fingerprint from the value.
+   */
   #relayJob(id: string, signal: Signal, stripped: unknown, options: Options): { data: RelayedSignal; key: string } {
     const { whenUsed, ifRunning } = options;
     const message = isKeyed(signal) ? signal : { ...signal, value: stripped };

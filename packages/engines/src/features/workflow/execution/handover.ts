@@ -77,9 +77,9 @@ function startingSignal(run: Run, host: FunctionHost, finished: Finished): numbe
   const { signals, unread, cancellation, cancellationPosition } = run.journal.messages;
   const unreceived = new Set(unread.positions);
   const received = [...signals].filter(([position]) => !unreceived.has(position)).map(([, signal]) => signal);
-  // A signal that was sent after the function had ended, or after the cancellation, always starts a run. Another does so
-  // only if this run was not cancelled, and has received such a signal. Without the second condition, a function that
-  // never receives them would start new runs forever.
+  // A signal that was sent after the function had ended, or after the cancellation, always starts a run. Another does
+  // so only if this run was not cancelled, and has received such a signal. Without the second condition, a function
+  // that never receives them would start new runs forever.
   const continues = !finished.isCancelled && cancellation === undefined && hasReceivedStart(run.data, received);
   return waiting.find((position) => continues || position > cancellationPosition || signals.get(position)!.isLate);
 }

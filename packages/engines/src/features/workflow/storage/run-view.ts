@@ -1,6 +1,7 @@
 /**
  * A typed view of one stored run: its payload, and what its journal and inbox say. It reads the lists of the current
- * generation, a page at a time, and caches nothing. A worker that executes the run follows them with a `Journal` instead.
+ * generation, a page at a time, and caches nothing. A worker that executes the run follows them with a `Journal`
+ * instead.
  */
 import { continuedJournal, workflowCallKey, workflowTraitsOf } from '@quorate/patterns/workflow';
 import type { Context } from '../../../runtime/context.ts';

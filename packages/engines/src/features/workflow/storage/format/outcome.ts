@@ -54,7 +54,9 @@ export const stuckOf = (text: string | undefined): { stuck: string | undefined; 
 
 type Ended = Pick<StoredQueueJob, 'state' | 'result'>;
 
-/** Reads the failure of a run without decoding its error. It has no fields unless the run has failed or was cancelled. */
+/**
+ * Reads the failure of a run without decoding its error. It has no fields unless the run has failed or was cancelled.
+ */
 export const failureOf = ({ state, result }: Ended): Partial<RunFailure> =>
   state === 'cancelled' ? JSON.parse(result ?? '{}') : {};
 
